@@ -203,7 +203,10 @@ fn runs_with_a_moving_database_that_once_failed_pass() {
 #[test]
 fn runs_that_found_faults_of_safeguards_and_procedures_pass() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let (mistakes, one_writer) = ("ci/searches/operator-mistakes.yaml", "ci/searches/one-writer.yaml");
+    let (mistakes, one_writer) = (
+        "ci/searches/operator-mistakes.yaml",
+        "ci/searches/one-writer.yaml",
+    );
     for (manifest, seed, what) in [
         (
             mistakes,

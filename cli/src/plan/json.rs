@@ -3,9 +3,9 @@
 use super::{PlanSource, PlanTotals, ShownPlan};
 use quorate_model::call::{AdapterId, BlockingBudget, CertificateReport, Verb};
 use quorate_model::resource::{Kind, Resource};
-use quorate_reconcile::copies::DataTolerance;
+use quorate_reconcile::data_guard::DataTolerance;
 use quorate_reconcile::plan::{
-    DataEffect, HeldResource, PlanOverview, Reversibility, Step, WaitCondition,
+    BlockedResource, DataEffect, PlanOverview, Reversibility, Step, WaitCondition,
 };
 use quorate_reconcile::quorum::FailureTolerance;
 use serde::Serialize;
@@ -31,13 +31,13 @@ struct PlanJson<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     certificates: Option<CertificateReport>,
     steps: Vec<StepJson<'a>>,
-    held: &'a [HeldResource],
+    held: &'a [BlockedResource],
     /// Firewalls that somebody else has closed further, with the difference.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
-    closed: &'a [HeldResource],
+    closed: &'a [BlockedResource],
     /// Machines whose reboots and security updates come later, with the reason.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
-    later: &'a [HeldResource],
+    later: &'a [BlockedResource],
     /// Providers that this version can only plan and simulate.
     without_adapter: &'a [String],
     totals: TotalsJson,

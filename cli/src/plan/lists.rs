@@ -2,7 +2,7 @@
 
 use quorate_manifest::text::plain;
 use quorate_pages::terminal::{Width, wrapped};
-use quorate_reconcile::plan::HeldResource;
+use quorate_reconcile::plan::BlockedResource;
 use std::collections::BTreeMap;
 
 /// Number of names in front of a reason that they share.
@@ -45,8 +45,8 @@ pub(crate) fn by_reason(pairs: Vec<(String, String)>, full: bool) -> Vec<String>
 }
 
 /// The same for resources that a plan does not change.
-pub(crate) fn unchanged(resources: &[HeldResource], full: bool) -> Vec<String> {
-    let pair = |it: &HeldResource| (it.reason.clone(), it.resource.to_string());
+pub(crate) fn unchanged(resources: &[BlockedResource], full: bool) -> Vec<String> {
+    let pair = |it: &BlockedResource| (it.reason.clone(), it.resource.to_string());
     by_reason(resources.iter().map(pair).collect(), full)
 }
 

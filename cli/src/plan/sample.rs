@@ -3,8 +3,8 @@
 use super::{Plan, PlanSource, ShownPlan, Verb};
 use quorate_model::call::{AdapterId, BlockingBudget, BudgetCause};
 use quorate_model::resource::{Kind, ResourceId};
-use quorate_reconcile::copies::{DataTolerance, Disruption};
-use quorate_reconcile::plan::{DataEffect, HeldResource, Reversibility, Step};
+use quorate_reconcile::data_guard::{DataTolerance, Disruption};
+use quorate_reconcile::plan::{BlockedResource, DataEffect, Reversibility, Step};
 use quorate_reconcile::quorum::{FailureTolerance, MemberChange};
 
 pub(super) fn step(verb: Verb, id: &str, kind: Kind, after: &[u32], settled: &[u32]) -> Step {
@@ -54,7 +54,7 @@ pub(super) fn planned() -> ShownPlan {
     });
     steps[4].reason = "not in the \"manifest\" \\ any more".to_owned();
     assert_eq!(steps[4].reversible, Reversibility::Costly);
-    let held = vec![HeldResource {
+    let held = vec![BlockedResource {
         resource: ResourceId::new("shop/aws-w/1"),
         reason: "the API of aws does not answer".to_owned(),
     }];

@@ -59,7 +59,7 @@ pub(crate) fn refuse_fixed_settings(preview: &Preview) -> Result<(), Exit> {
 /// Ends the command if a plan has no steps while a provider gives no list: that is not "no changes".
 fn refuse_blind_plan(plan: &Plan, seen: &Observation) -> Result<(), Exit> {
     let mut verdict = Ok(());
-    for (name, error) in seen.silent_providers().filter(|_| plan.is_empty()) {
+    for (name, error) in seen.unreachable_providers().filter(|_| plan.is_empty()) {
         verdict = Err(refused(&format!(
             "cannot plan, because the resources at provider {name} are unknown: {error}"
         )));

@@ -5,7 +5,7 @@ use super::{PlanSource, ShownPlan, by_node, table};
 use quorate_manifest::text::{count_text, plain};
 use quorate_model::call::{CertificateReport, Verb};
 use quorate_pages::terminal::Width;
-use quorate_reconcile::plan::{HeldResource, Reversibility, Step, critical_path};
+use quorate_reconcile::plan::{BlockedResource, Reversibility, Step, critical_path};
 use std::fmt::Write as _;
 
 /// Number of different reasons in one section that are shown without `--full`.
@@ -79,7 +79,7 @@ fn verdict(planned: &ShownPlan) -> String {
 }
 
 /// Resources that the plan does not change, with the reasons; empty without any.
-fn section(title: &str, resources: &[HeldResource], full: bool, width: Width) -> String {
+fn section(title: &str, resources: &[BlockedResource], full: bool, width: Width) -> String {
     if resources.is_empty() {
         return String::new();
     }
@@ -200,7 +200,7 @@ mod tests {
     #[test]
     fn verdict_comes_first_and_each_reason_is_printed_once() {
         let mut planned = sample::with_data();
-        let held = |number: usize| HeldResource {
+        let held = |number: usize| BlockedResource {
             resource: ResourceId::new(format!("shop/a/{number}")),
             reason: format!("cause {}", number.saturating_sub(6)),
         };

@@ -4,10 +4,10 @@
 //! ping one after the other, so that the traffic at rest grows only with the number of machines. An agent that
 //! misses a machine asks witnesses and hubs for their reports.
 
-mod detours;
+mod relays;
 
 use crate::path::{LASTING, PathWatch, SILENT};
-use detours::Detour;
+use relays::RelayRoute;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -39,7 +39,7 @@ pub const DETECTION_TICKS: u64 = PING_INTERVAL + SILENT as u64 + 1;
 
 /// What an agent is told about its cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AgentSettings {
+pub struct FailoverSettings {
     /// Its own machine.
     pub address: Ipv4Addr,
     /// A majority of these machines decides that another one is lost.
@@ -70,7 +70,7 @@ pub struct AgentMessages {
 
 /// What an agent knows of a machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum MachineState {
+pub enum PeerHealth {
     /// No answer of it is overdue.
     Answers,
     /// It is not lost, but traffic is to stay away from it: see [`Self::avoided_if`].
@@ -83,7 +83,7 @@ pub enum MachineState {
     Gone,
 }
 
-impl MachineState {
+impl PeerHealth {
     /// The state of a machine that the manifest may avoid.
     #[must_use]
     pub fn avoided_if(self, is_avoided: bool) -> Self {
@@ -106,7 +106,7 @@ struct Peer {
     /// Two machines behind different NATs have none.
     has_tunnel: bool,
     path: PathWatch,
-    detour: Option<Detour>,
+    detour: Option<RelayRoute>,
     /// Its last report, with its age.
     report: Option<(AgentReport, u32)>,
     /// It was lost at the last tick.
@@ -116,7 +116,7 @@ struct Peer {
 /// The agent of one machine.
 #[derive(Debug, Clone)]
 pub struct FailoverAgent {
-    settings: AgentSettings,
+    settings: FailoverSettings,
     peers: BTreeMap<Ipv4Addr, Peer>,
     /// The peers in the order of their pings. It is shuffled, so that each provider comes up soon.
     turns: Vec<Ipv4Addr>,
@@ -128,7 +128,7 @@ pub struct FailoverAgent {
 impl FailoverAgent {
     /// An agent without peers.
     #[must_use]
-    pub fn new(settings: AgentSettings) -> Self {
+    pub fn new(settings: FailoverSettings) -> Self {
         Self {
             settings,
             peers: BTreeMap::new(),
@@ -139,7 +139,7 @@ impl FailoverAgent {
     }
 
     /// Takes other settings, and keeps what it knows.
-    pub fn set_settings(&mut self, settings: AgentSettings) {
+    pub fn set_settings(&mut self, settings: FailoverSettings) {
         self.settings = settings;
     }
 
@@ -179,7 +179,7 @@ impl FailoverAgent {
             });
         }
         AgentMessages {
-            direct_pings: self.review_detours(),
+            direct_pings: self.review_relays(),
             pings: self.pings(),
             questions: self.questions(),
         }
@@ -244,7 +244,7 @@ impl FailoverAgent {
     pub fn answer(&mut self) -> AgentReport {
         self.alert = ALERT;
         let silent = self.peers.iter().filter(|(_, it)| it.path.is_silent());
-        let reached = self.peers.iter().filter(|(_, it)| it.takes_detours());
+        let reached = self.peers.iter().filter(|(_, it)| it.uses_relays());
         AgentReport {
             silent: silent.map(|(at, it)| (*at, it.path.silence())).collect(),
             reaches: reached.map(|(address, _)| *address).collect(),
@@ -265,13 +265,13 @@ impl FailoverAgent {
 
     /// What it knows of a machine.
     #[must_use]
-    pub fn state_of(&self, machine: Ipv4Addr) -> MachineState {
+    pub fn state_of(&self, machine: Ipv4Addr) -> PeerHealth {
         let own = self.settings.address;
         let silence = match self.peers.get(&machine) {
             Some(peer) if peer.path.is_silent() => peer.path.silence(),
-            Some(peer) if !peer.path.is_overdue() => return MachineState::Answers,
-            None if machine == own => return MachineState::Answers,
-            Some(_) | None => return MachineState::Unknown,
+            Some(peer) if !peer.path.is_overdue() => return PeerHealth::Answers,
+            None if machine == own => return PeerHealth::Answers,
+            Some(_) | None => return PeerHealth::Unknown,
         };
         // An older report is about another silence.
         let report = |from| self.report_of(from, silence);
@@ -285,11 +285,11 @@ impl FailoverAgent {
         };
         let mut reports = self.informers().filter_map(report);
         if is_agreed(GONE) && !reports.any(|it| it.reaches.contains(&machine)) {
-            MachineState::Gone
+            PeerHealth::Gone
         } else if is_agreed(SILENT) {
-            MachineState::Lost
+            PeerHealth::Lost
         } else {
-            MachineState::Unknown
+            PeerHealth::Unknown
         }
     }
 

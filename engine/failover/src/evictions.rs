@@ -1,6 +1,6 @@
 //! Which nodes lose their stateless pods before Kubernetes would evict them.
 
-use crate::MachineState;
+use crate::PeerHealth;
 
 /// A node, as the witnesses and Kubernetes see it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -8,7 +8,7 @@ pub struct SeenNode<N> {
     /// The node.
     pub node: N,
     /// What the witnesses know.
-    pub state: MachineState,
+    pub state: PeerHealth,
     /// Kubernetes has missed its lease, and puts no new pod there.
     pub is_unreachable: bool,
     /// It takes pods without tolerations.
@@ -23,7 +23,7 @@ pub const LOST_TAINT: &str = "quorate.dev/lost";
 pub fn nodes_to_evict<N: Copy>(nodes: &[SeenNode<N>]) -> Vec<N> {
     let is_refuge = |it: &SeenNode<N>| it.takes_pods && !it.is_unreachable && !it.state.is_lost();
     let has_refuge = nodes.iter().any(is_refuge);
-    let gone = nodes.iter().filter(|it| it.state == MachineState::Gone);
+    let gone = nodes.iter().filter(|it| it.state == PeerHealth::Gone);
     let evicted = gone.filter(|it| it.is_unreachable && has_refuge);
     evicted.map(|it| it.node).collect()
 }
@@ -31,7 +31,7 @@ pub fn nodes_to_evict<N: Copy>(nodes: &[SeenNode<N>]) -> Vec<N> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use MachineState::{Answers, Gone, Lost};
+    use PeerHealth::{Answers, Gone, Lost};
 
     #[test]
     fn a_node_is_evicted_if_both_miss_it_and_another_takes_pods() {

@@ -14,7 +14,7 @@ mod path;
 mod services;
 
 pub use agent::{
-    AgentMessages, AgentReport, AgentSettings, DETECTION_TICKS, FailoverAgent, MachineState,
+    AgentMessages, AgentReport, DETECTION_TICKS, FailoverAgent, FailoverSettings, PeerHealth,
 };
 pub use evictions::{LOST_TAINT, SeenNode, nodes_to_evict};
 pub use services::{ServiceEndpoint, pods_to_withdraw};

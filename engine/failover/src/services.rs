@@ -1,6 +1,6 @@
 //! Which pods of lost and avoided nodes leave a Service.
 
-use crate::MachineState::{self, Answers, Avoided, Gone, Lost, Unknown};
+use crate::PeerHealth::{self, Answers, Avoided, Gone, Lost, Unknown};
 use std::collections::BTreeSet;
 
 /// A pod behind a Service.
@@ -11,7 +11,7 @@ pub struct ServiceEndpoint<P> {
     /// Kubernetes considers it ready, whether or not a witness has withdrawn it.
     pub ready: bool,
     /// The state of its node.
-    pub node: MachineState,
+    pub node: PeerHealth,
     /// A witness has withdrawn it because its node was lost.
     pub was_lost: bool,
 }
@@ -21,7 +21,7 @@ pub struct ServiceEndpoint<P> {
 /// A pod stays if the Service would have no ready pod on a better node. A late ping changes nothing: it neither
 /// withdraws a pod nor brings one back.
 pub fn pods_to_withdraw<P: Ord + Copy>(endpoints: &[ServiceEndpoint<P>]) -> BTreeSet<P> {
-    let serves = |states: &[MachineState]| {
+    let serves = |states: &[PeerHealth]| {
         let mut ready = endpoints.iter().filter(|it| it.ready);
         ready.any(|it| states.contains(&it.node) && !(it.was_lost && it.node == Unknown))
     };
@@ -41,7 +41,7 @@ mod tests {
     use super::*;
 
     /// A pod with a capital letter was withdrawn as lost.
-    fn withdrawn(service: &[(char, bool, MachineState)]) -> String {
+    fn withdrawn(service: &[(char, bool, PeerHealth)]) -> String {
         let endpoint = |&(pod, ready, node): &(char, _, _)| ServiceEndpoint {
             pod,
             ready,

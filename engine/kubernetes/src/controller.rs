@@ -3,7 +3,7 @@
 use crate::classification::UnknownField;
 use crate::error::ReadError;
 use crate::kind::Kind;
-use crate::metadata::{Metadata, Name, Object, Owner, Reference};
+use crate::metadata::{Metadata, Name, Object, OwnerReference, Reference};
 use crate::pod_spec::{PodSpec, RawPodSpec};
 use crate::stream::RawObject;
 use crate::volume::Claim;
@@ -20,7 +20,7 @@ pub struct Controller {
     /// Where it begins in the input.
     pub line: usize,
     /// Its own controller.
-    pub owner: Option<Owner>,
+    pub owner: Option<OwnerReference>,
     /// Its replicas; of a Job, the pods that run at once. A suspended one has none.
     pub replicas: u32,
     /// Selects its pods.
@@ -48,7 +48,7 @@ pub struct Controller {
     /// It comes from a cluster, not from a chart.
     pub is_live: bool,
     /// The workload whose template a Rollout uses.
-    pub workload_ref: Option<Owner>,
+    pub workload_ref: Option<OwnerReference>,
     doubt: Option<String>,
 }
 
@@ -176,7 +176,7 @@ pub struct Autoscaler {
     /// Where it begins in the input.
     pub line: usize,
     /// What it scales.
-    pub target: Owner,
+    pub target: OwnerReference,
     /// The fewest replicas.
     pub min: u32,
     /// The most replicas.

@@ -44,7 +44,7 @@ impl fmt::Display for Name {
 
 /// The controller of an object.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Owner {
+pub struct OwnerReference {
     /// Its kind.
     pub kind: OwnerKind,
     /// Its name, in the namespace of what it owns.
@@ -159,8 +159,8 @@ fn or<'a>(text: &'a str, default: &'a str) -> &'a str {
 
 impl Reference {
     /// The workload that it names, by default a Deployment.
-    pub(crate) fn workload(&self) -> Owner {
-        Owner {
+    pub(crate) fn workload(&self) -> OwnerReference {
+        OwnerReference {
             kind: OwnerKind::of(
                 or(&self.api_version, "apps/v1"),
                 or(&self.kind, "Deployment"),
@@ -169,8 +169,8 @@ impl Reference {
         }
     }
 
-    pub(crate) fn owner(&self) -> Owner {
-        Owner {
+    pub(crate) fn owner(&self) -> OwnerReference {
+        OwnerReference {
             kind: OwnerKind::of(&self.api_version, &self.kind),
             name: self.name.clone(),
         }
@@ -194,7 +194,7 @@ impl Metadata {
         }
     }
 
-    pub(crate) fn owner(&self) -> Option<Owner> {
+    pub(crate) fn owner(&self) -> Option<OwnerReference> {
         let mut references = self.owner_references.iter();
         references.find(|one| one.controller).map(Reference::owner)
     }

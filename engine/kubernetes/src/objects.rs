@@ -17,9 +17,9 @@ use crate::metadata::{Name, OwnerKind};
 use crate::node::Node;
 use crate::pod::Pod;
 use crate::pod_spec::PodSpec;
-use crate::service::{Budget, Service};
+use crate::service::{PodDisruptionBudget, Service};
 use crate::unknown::{Unknown, UnknownReason};
-use crate::volume::{Claim, StorageClass, Volume};
+use crate::volume::{Claim, PersistentVolume, StorageClass};
 use crate::webhook::{ApiService, Webhook};
 use quorate_placement::Labels;
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,13 +41,13 @@ pub struct Objects {
     /// Services.
     pub services: BTreeMap<Name, Service>,
     /// PodDisruptionBudgets.
-    pub budgets: BTreeMap<Name, Budget>,
+    pub budgets: BTreeMap<Name, PodDisruptionBudget>,
     /// HorizontalPodAutoscalers, including those that KEDA creates for its ScaledObjects.
     pub autoscalers: BTreeMap<Name, Autoscaler>,
     /// PersistentVolumeClaims.
     pub claims: BTreeMap<Name, Claim>,
     /// PersistentVolumes.
-    pub volumes: BTreeMap<String, Volume>,
+    pub volumes: BTreeMap<String, PersistentVolume>,
     /// StorageClasses.
     pub storage_classes: BTreeMap<String, StorageClass>,
     /// PriorityClasses.

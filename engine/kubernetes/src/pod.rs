@@ -2,7 +2,7 @@
 
 use crate::classification::{UnknownField, filter};
 use crate::error::ReadError;
-use crate::metadata::{Conditions, Name, Object, Owner, seconds};
+use crate::metadata::{Conditions, Name, Object, OwnerReference, seconds};
 use crate::pod_spec::{ContainerStatus, PodSpec, RawPodSpec, Violations};
 use crate::stream::RawObject;
 use quorate_manifest::time::Span;
@@ -16,7 +16,7 @@ pub struct Pod {
     /// Where it begins in the input.
     pub line: usize,
     /// Its controller.
-    pub owner: Option<Owner>,
+    pub owner: Option<OwnerReference>,
     /// The node that it is bound to.
     pub node: Option<String>,
     /// Its rules, shared with equal pods.

@@ -4,7 +4,7 @@ use crate::kind::Kind;
 use crate::metadata::Name;
 use crate::objects::Objects;
 use crate::pod_spec::PodSpec;
-use crate::volume::Volume;
+use crate::volume::PersistentVolume;
 use quorate_placement::{LabelSelector, Labels, Namespaces};
 
 /// The label that the API server gives every namespace.
@@ -24,7 +24,7 @@ impl Objects {
 
     /// The volume that a claim is bound to.
     #[must_use]
-    pub fn volume_of(&self, claim: &Name) -> Option<&Volume> {
+    pub fn volume_of(&self, claim: &Name) -> Option<&PersistentVolume> {
         self.volumes.get(self.claims.get(claim)?.volume.as_ref()?)
     }
 

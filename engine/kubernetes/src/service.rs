@@ -1,7 +1,7 @@
 //! Services and disruption budgets: objects that select pods.
 
 use crate::error::ReadError;
-use crate::metadata::{Name, Object, Owner};
+use crate::metadata::{Name, Object, OwnerReference};
 use crate::stream::RawObject;
 use quorate_manifest::manifest::{BudgetRule, PodAmount};
 use quorate_placement::{LabelSelector, Labels, Protocol};
@@ -19,7 +19,7 @@ pub struct Service {
     /// Its modeled annotations.
     pub annotations: Labels,
     /// Its controller.
-    pub owner: Option<Owner>,
+    pub owner: Option<OwnerReference>,
     /// Its type.
     pub kind: ServiceType,
     /// Its ports.
@@ -97,7 +97,7 @@ impl Service {
 
 /// A PodDisruptionBudget.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Budget {
+pub struct PodDisruptionBudget {
     /// Where it begins in the input.
     pub line: usize,
     /// Selects its pods; none selects no pod.
@@ -111,7 +111,7 @@ pub struct Budget {
     /// Its modeled annotations.
     pub annotations: Labels,
     /// Its controller.
-    pub owner: Option<Owner>,
+    pub owner: Option<OwnerReference>,
     /// A drain can always evict its pods that are not ready.
     pub always_evicts_unhealthy: bool,
 }
@@ -131,7 +131,7 @@ struct BudgetStatus {
     expected_pods: u32,
 }
 
-impl Budget {
+impl PodDisruptionBudget {
     pub(crate) fn read(raw: &RawObject<'_>) -> Result<(Name, Self), ReadError> {
         let budget: Object<BudgetSpec, BudgetStatus> = raw.parse()?;
         let rule = match (budget.spec.max_unavailable, budget.spec.min_available) {

@@ -17,7 +17,7 @@ pub use requirements::Requirements;
 use crate::controller::Controller;
 use crate::metadata::OwnerKind;
 use crate::pod_spec::PodSpec;
-use crate::service::Budget;
+use crate::service::PodDisruptionBudget;
 use quorate_manifest::manifest::BudgetRule;
 use quorate_manifest::time::Span;
 use table::{DATA_STORES, STATEFUL_OWNERS, TABLE};
@@ -179,7 +179,11 @@ pub fn replaces_like_stateful_set(owner: &OwnerKind) -> bool {
 /// `workloads` has the [`traits`] of those that it selects. Unless they or `is_strict` say otherwise,
 /// only a `minAvailable` does that a user has written for one workload of which nothing is known.
 #[must_use]
-pub fn is_requirement(budget: &Budget, workloads: &[Declared], is_strict: bool) -> bool {
+pub fn is_requirement(
+    budget: &PodDisruptionBudget,
+    workloads: &[Declared],
+    is_strict: bool,
+) -> bool {
     let of_workloads = workloads.iter().filter_map(|it| it.budget_required).max();
     let declared = Declared::of(&budget.annotations)
         .budget_required

@@ -70,7 +70,7 @@ impl Claim {
 
 /// A PersistentVolume.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Volume {
+pub struct PersistentVolume {
     /// Its CSI driver.
     pub driver: Option<String>,
     /// The nodes that can reach it; none for all.
@@ -121,7 +121,7 @@ struct CsiAttributes {
     number_of_replicas: String,
 }
 
-impl Volume {
+impl PersistentVolume {
     pub(crate) fn read(
         raw: &RawObject<'_>,
         unknown: &[UnknownField],

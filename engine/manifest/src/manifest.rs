@@ -10,7 +10,7 @@ mod previous_names;
 mod types;
 
 pub use compose::{BaseFile, ManifestSources, UnreadableFile};
-pub use disks::{DiskRoom, copies_fit};
+pub use disks::{DiskRoom, replicas_fit};
 pub use load::{ForeignFormat, Loaded, TranslatedCluster, load, load_from, load_with};
 pub use types::*;
 

@@ -2,8 +2,8 @@
 //!
 //! Plain data. Knows neither who decides about a call nor how an adapter carries it out.
 
-mod authorities;
 mod budgets;
+mod ca_rotation;
 mod certificates;
 mod data;
 mod databases;
@@ -13,12 +13,14 @@ mod replica_removal;
 mod storage_details;
 mod views;
 
-pub use authorities::{AuthorityReport, AuthorityStage};
 pub use budgets::{BlockingBudget, BudgetCause};
+pub use ca_rotation::{CaReport, CaRotationStage};
 pub use certificates::{
     CertificateAge, CertificateHash, CertificateReport, ClusterCa, InvalidCertificateHash,
 };
-pub use data::{CopyState, CopyView, DataView, StorageNodeView, VolumeSystem, VolumeView};
+pub use data::{
+    DataView, StorageNodeView, VolumeReplicaState, VolumeReplicaView, VolumeSystem, VolumeView,
+};
 pub use databases::{DatabaseView, ReplicaState, ReplicaView};
 pub use limits::{AdapterLimits, DRAIN_TIMEOUT};
 pub use pods::{NodePods, PodGroup, PodsView};

@@ -6,12 +6,12 @@
 //! probabilities nor what a loss does.
 
 mod area;
-mod hubs;
+mod relay_nodes;
 #[cfg(test)]
 mod tests;
 
 pub use area::{LostServices, OutageArea, SupportService};
-pub use hubs::{MeshHub, mesh_hubs};
+pub use relay_nodes::{MeshRelayNode, mesh_relay_nodes};
 
 use crate::catalog::normal_name;
 use crate::topology::{Node, Topology};
@@ -108,7 +108,7 @@ impl FailureDomain {
 }
 
 /// Where a node is.
-pub struct NodePlace<'a> {
+pub struct NodeLocation<'a> {
     /// The name of its own domain.
     pub name: String,
     /// Index of its pool.
@@ -122,20 +122,20 @@ pub struct NodePlace<'a> {
 /// All domains of a cluster, the largest first, then by name.
 #[must_use]
 pub fn failure_domains(topology: &Topology) -> Vec<FailureDomain> {
-    fn place(node: &Node) -> NodePlace<'_> {
-        NodePlace {
+    fn place(node: &Node) -> NodeLocation<'_> {
+        NodeLocation {
             name: node.domain(Domain::Node),
             pool: node.pool,
             region: &node.region,
             zone: &node.zone,
         }
     }
-    let places: Vec<NodePlace<'_>> = topology.nodes.iter().map(place).collect();
+    let places: Vec<NodeLocation<'_>> = topology.nodes.iter().map(place).collect();
     domains_of(&topology.manifest.spec, &places)
 }
 
 /// The same for some nodes of a manifest that may have mistakes.
-pub fn domains_of(spec: &Cluster, nodes: &[NodePlace<'_>]) -> Vec<FailureDomain> {
+pub fn domains_of(spec: &Cluster, nodes: &[NodeLocation<'_>]) -> Vec<FailureDomain> {
     let mut found = DomainList::default();
     for (at, node) in nodes.iter().enumerate() {
         let provider = &spec.node_pools[node.pool].provider;

@@ -15,7 +15,7 @@ mod nodes;
 mod subnets;
 
 pub use cluster_ports::{component_ports, node_ports};
-pub use failover::{FAILOVER_PORT, SERVICES_PORT, detour_hubs};
+pub use failover::{FAILOVER_PORT, SERVICES_PORT, failover_relay_nodes};
 pub use metadata::pool_node_metadata;
 pub use names::{api_name, certificate_names, internal_api_name, record_id, record_ids};
 pub use networks::{

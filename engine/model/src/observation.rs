@@ -164,7 +164,7 @@ impl Observation {
     }
 
     /// Providers that gave no list, each with its error.
-    pub fn silent_providers(&self) -> impl Iterator<Item = (&str, &ApiError)> {
+    pub fn unreachable_providers(&self) -> impl Iterator<Item = (&str, &ApiError)> {
         let providers = self.providers.iter();
         providers.filter_map(|(name, list)| Some((name.as_str(), list.as_ref().err()?)))
     }

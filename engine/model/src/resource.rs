@@ -10,9 +10,9 @@ mod rules;
 mod settings;
 mod spec;
 
-pub use access::{ClusterPorts, MachineAccess, OpenPort, PacketFilter, RolePorts};
+pub use access::{ClusterPorts, HostFirewall, MachineAccess, OpenPort, RolePorts};
 pub use creation::CreationOptions;
-pub use id::{AuthorityStep, ResourceId};
+pub use id::{CaRotationStep, ResourceId};
 pub use kind::Kind;
 pub use rules::{ANYWHERE, FirewallRules, is_inside};
 pub use settings::NodeSettings;

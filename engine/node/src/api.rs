@@ -1,8 +1,8 @@
 //! What a node reads and writes in the cluster, as typed values.
 
 use crate::kubeconfig::Kubeconfig;
-use crate::node::{Node, NodeResult, first_lines};
-use crate::step::{ApiObject, ApiRequest, ApiRoute, NodeStep};
+use crate::node::{NodeResult, NodeSession, first_lines};
+use crate::step::{ApiRoute, ClusterObject, ClusterRequest, NodeStep};
 use crate::{paths, yaml};
 use quorate_model::call::ErrorClass;
 use quorate_model::graph::API_PROXY_PORT;
@@ -150,25 +150,25 @@ impl KeptConfig {
     }
 }
 
-pub(crate) fn system_map(name: &str) -> ApiObject {
-    ApiObject::new("configmaps", "kube-system", name)
+pub(crate) fn system_map(name: &str) -> ClusterObject {
+    ClusterObject::new("configmaps", "kube-system", name)
 }
 
-pub(crate) fn kubeadm_map() -> ApiObject {
+pub(crate) fn kubeadm_map() -> ClusterObject {
     system_map("kubeadm-config")
 }
 
 /// What nodes read first when they join.
-pub(crate) fn cluster_info() -> ApiObject {
-    ApiObject::new("configmaps", "kube-public", "cluster-info")
+pub(crate) fn cluster_info() -> ClusterObject {
+    ClusterObject::new("configmaps", "kube-public", "cluster-info")
 }
 
 pub(crate) async fn get<T: DeserializeOwned>(
-    node: &mut Node<'_>,
+    node: &mut NodeSession<'_>,
     route: ApiRoute,
-    object: ApiObject,
+    object: ClusterObject,
 ) -> NodeResult<Lookup<T>> {
-    let answer = node.step(NodeStep::Api(route, ApiRequest::Get(object)));
+    let answer = node.step(NodeStep::Api(route, ClusterRequest::Get(object)));
     let answer = answer.await?;
     Ok(match serde_json::from_str(&answer.output) {
         Ok(object) if !answer.has_failed => Lookup::Found(object),
@@ -180,8 +180,8 @@ pub(crate) async fn get<T: DeserializeOwned>(
 
 /// A ConfigMap; none if the cluster does not have it.
 pub(crate) async fn config_map(
-    node: &mut Node<'_>,
-    object: ApiObject,
+    node: &mut NodeSession<'_>,
+    object: ClusterObject,
 ) -> NodeResult<Option<ConfigMap>> {
     let name = object.name.clone();
     match get(node, ApiRoute::Local, object).await? {
@@ -194,38 +194,42 @@ pub(crate) async fn config_map(
 }
 
 pub(crate) async fn patch(
-    node: &mut Node<'_>,
+    node: &mut NodeSession<'_>,
     route: ApiRoute,
-    object: ApiObject,
+    object: ClusterObject,
     patch: Value,
 ) -> NodeResult {
     let what = format!("update {} {}", object.resource, object.name);
-    let step = NodeStep::Api(route, ApiRequest::Patch(object, patch));
+    let step = NodeStep::Api(route, ClusterRequest::Patch(object, patch));
     node.require(step, &what).await.map(drop)
 }
 
 /// Sets an annotation of kubeadm's ConfigMap, where Quorate keeps what holds for all nodes.
-pub(crate) async fn annotate_cluster(node: &mut Node<'_>, name: &str, value: &str) -> NodeResult {
+pub(crate) async fn annotate_cluster(
+    node: &mut NodeSession<'_>,
+    name: &str,
+    value: &str,
+) -> NodeResult {
     let annotation = json!({"metadata": {"annotations": {name: value}}});
     patch(node, ApiRoute::Local, kubeadm_map(), annotation).await
 }
 
 /// Whether the API server on this node is ready.
-pub(crate) async fn answers(node: &mut Node<'_>) -> NodeResult<bool> {
+pub(crate) async fn answers(node: &mut NodeSession<'_>) -> NodeResult<bool> {
     answers_by(node, ApiRoute::Local).await
 }
 
 /// Whether an API server is ready on this route.
-pub(crate) async fn answers_by(node: &mut Node<'_>, route: ApiRoute) -> NodeResult<bool> {
+pub(crate) async fn answers_by(node: &mut NodeSession<'_>, route: ApiRoute) -> NodeResult<bool> {
     if node.files().text(paths::ADMIN_CONF).is_none() {
         return Ok(false);
     }
-    let answer = node.step(NodeStep::Api(route, ApiRequest::IsReady));
+    let answer = node.step(NodeStep::Api(route, ClusterRequest::IsReady));
     Ok(answer.await?.output.trim() == "ok")
 }
 
 /// Whether it gets ready within so many seconds.
-pub(crate) async fn answers_within(node: &mut Node<'_>, seconds: u64) -> NodeResult<bool> {
+pub(crate) async fn answers_within(node: &mut NodeSession<'_>, seconds: u64) -> NodeResult<bool> {
     let deadline = node.deadline(seconds);
     while !answers(node).await? {
         if !node.waits(deadline).await? {
@@ -236,7 +240,11 @@ pub(crate) async fn answers_within(node: &mut Node<'_>, seconds: u64) -> NodeRes
 }
 
 /// Waits until it is ready. `when` ends the error's sentence.
-pub(crate) async fn await_answer(node: &mut Node<'_>, seconds: u64, when: &str) -> NodeResult {
+pub(crate) async fn await_response(
+    node: &mut NodeSession<'_>,
+    seconds: u64,
+    when: &str,
+) -> NodeResult {
     if answers_within(node, seconds).await? {
         return Ok(());
     }
@@ -246,9 +254,12 @@ pub(crate) async fn await_answer(node: &mut Node<'_>, seconds: u64, when: &str) 
 
 /// The same before etcd is restarted. If the API was away for long, the quorum may have just returned with a member
 /// fewer, so the call ends, and the quorum guard decides again before the next one.
-pub(crate) async fn await_answer_under_guard(node: &mut Node<'_>, seconds: u64) -> NodeResult {
+pub(crate) async fn await_response_under_guard(
+    node: &mut NodeSession<'_>,
+    seconds: u64,
+) -> NodeResult {
     let guard_expires = node.deadline(GUARD_VALID_S);
-    await_answer(node, seconds, "").await?;
+    await_response(node, seconds, "").await?;
     if node.now() > guard_expires {
         let why = "the API server on this machine has only just become available again";
         return node.fail(ErrorClass::Retryable, why);
@@ -258,7 +269,7 @@ pub(crate) async fn await_answer_under_guard(node: &mut Node<'_>, seconds: u64) 
 
 /// None if it cannot be read.
 pub(crate) async fn find_kept_config(
-    node: &mut Node<'_>,
+    node: &mut NodeSession<'_>,
     route: ApiRoute,
 ) -> NodeResult<Option<KeptConfig>> {
     let map = get::<ConfigMap>(node, route, kubeadm_map()).await?.found();
@@ -271,7 +282,7 @@ pub(crate) async fn find_kept_config(
 
 /// Reads it within so many seconds.
 pub(crate) async fn await_kept_config(
-    node: &mut Node<'_>,
+    node: &mut NodeSession<'_>,
     route: ApiRoute,
     seconds: u64,
 ) -> NodeResult<KeptConfig> {
@@ -286,13 +297,13 @@ pub(crate) async fn await_kept_config(
 }
 
 /// Reads it from the API server on this node.
-pub(crate) async fn kept_config(node: &mut Node<'_>) -> NodeResult<KeptConfig> {
+pub(crate) async fn kept_config(node: &mut NodeSession<'_>) -> NodeResult<KeptConfig> {
     await_kept_config(node, ApiRoute::Local, 0).await
 }
 
 /// Changes the kubeconfig with which nodes begin a join.
 pub(crate) async fn change_cluster_info(
-    node: &mut Node<'_>,
+    node: &mut NodeSession<'_>,
     change: impl Fn(Kubeconfig) -> Kubeconfig,
 ) -> NodeResult {
     let deadline = node.deadline(30);
@@ -305,7 +316,7 @@ pub(crate) async fn change_cluster_info(
                 return Ok(());
             }
             let data = json!({"data": {"kubeconfig": new.to_string()}});
-            let request = ApiRequest::Patch(cluster_info(), data);
+            let request = ClusterRequest::Patch(cluster_info(), data);
             let answer = node.step(NodeStep::Api(ApiRoute::Local, request)).await?;
             if !answer.has_failed {
                 return Ok(());
@@ -317,7 +328,7 @@ pub(crate) async fn change_cluster_info(
 }
 
 /// A kubeconfig of the node's facts.
-pub(crate) fn kubeconfig(node: &Node<'_>, path: &str) -> NodeResult<Kubeconfig> {
+pub(crate) fn kubeconfig(node: &NodeSession<'_>, path: &str) -> NodeResult<Kubeconfig> {
     match node.files().text(path).and_then(Kubeconfig::parse) {
         Some(config) => Ok(config),
         None => node.fail(ErrorClass::Retryable, format!("{path} is not a kubeconfig")),

@@ -4,22 +4,22 @@
 use crate::certificates::{self, READERS};
 use crate::credentials::{self, IssuedCertificate};
 use crate::files::FileChange;
-use crate::node::{Finished, Node, NodeResult, Turn};
-use crate::paths::{self, AUTHORITY_STAGE as STAGE, NEXT_AUTHORITIES as NEXT};
+use crate::node::{Finished, NodeResult, NodeSession, Turn};
+use crate::paths::{self, CA_ROTATION_STAGE as STAGE, NEXT_CAS as NEXT};
 use crate::static_pod::Component;
-use crate::step::{ApiRequest, ApiRoute, ClientCertificate, KubeadmCommand, NodeStep};
+use crate::step::{ApiRoute, ClientCertificate, ClusterRequest, KubeadmCommand, NodeStep};
 use crate::{api, kubeadm, kubelet, pem, proxy};
 use quorate_model::call::ErrorClass;
-use quorate_model::resource::AuthorityStep;
+use quorate_model::resource::CaRotationStep;
 
 /// Paths below kubeadm's folder of certificates, each with its PEM.
-pub type AuthorityFiles<'a> = [(&'a str, &'a str)];
+pub type CaFiles<'a> = [(&'a str, &'a str)];
 
 /// The authorities, by their paths without `.crt` and `.key`.
 const AUTHORITIES: [&str; 3] = ["ca", "etcd/ca", "front-proxy-ca"];
 
 /// Replaces a folder, so that it never has a part of its files.
-fn write_folder(node: &mut Node<'_>, folder: &str, files: &AuthorityFiles<'_>) {
+fn write_folder(node: &mut NodeSession<'_>, folder: &str, files: &CaFiles<'_>) {
     let part = format!("{folder}.part");
     node.change(FileChange::Remove(part.clone()));
     for (name, text) in files {
@@ -33,13 +33,10 @@ fn write_folder(node: &mut Node<'_>, folder: &str, files: &AuthorityFiles<'_>) {
 ///
 /// # Errors
 /// Those of the driver.
-pub async fn put_authorities(
-    mut node: Node<'_>,
-    files: &AuthorityFiles<'_>,
-) -> NodeResult<Finished> {
+pub async fn put_cas(mut node: NodeSession<'_>, files: &CaFiles<'_>) -> NodeResult<Finished> {
     node.begin("store the certificate authorities", Turn::Shared)
         .await?;
-    write_folder(&mut node, paths::OLD_AUTHORITIES, files);
+    write_folder(&mut node, paths::OLD_CAS, files);
     node.finish(()).await
 }
 
@@ -47,7 +44,7 @@ pub async fn put_authorities(
 ///
 /// # Errors
 /// kubeadm has failed.
-pub async fn make_authorities(mut node: Node<'_>) -> NodeResult<Finished> {
+pub async fn generate_cas(mut node: NodeSession<'_>) -> NodeResult<Finished> {
     node.begin_on_control_plane("generate certificate authorities", Turn::Alone)
         .await?;
     let certificate = format!("{NEXT}/ca.crt");
@@ -73,10 +70,10 @@ pub async fn make_authorities(mut node: Node<'_>) -> NodeResult<Finished> {
 ///
 /// # Errors
 /// kubeadm has failed, or a pod or the kubelet does not come back.
-pub async fn replace_authorities(
-    mut node: Node<'_>,
-    step: AuthorityStep,
-    new: &AuthorityFiles<'_>,
+pub async fn rotate_cas(
+    mut node: NodeSession<'_>,
+    step: CaRotationStep,
+    new: &CaFiles<'_>,
     kubelet: Option<IssuedCertificate>,
 ) -> NodeResult<Finished> {
     node.begin("replace the certificate authorities", Turn::Alone)
@@ -86,32 +83,32 @@ pub async fn replace_authorities(
 }
 
 async fn take_step(
-    node: &mut Node<'_>,
-    step: AuthorityStep,
-    new: &AuthorityFiles<'_>,
+    node: &mut NodeSession<'_>,
+    step: CaRotationStep,
+    new: &CaFiles<'_>,
     mut kubelet: Option<IssuedCertificate>,
 ) -> NodeResult {
     let reached = match step {
-        AuthorityStep::Trust => Some("trusted"),
-        AuthorityStep::Use => Some("used"),
-        AuthorityStep::Forget => None,
-        AuthorityStep::Make => unreachable!("another procedure makes them"),
+        CaRotationStep::Trust => Some("trusted"),
+        CaRotationStep::Use => Some("used"),
+        CaRotationStep::Forget => None,
+        CaRotationStep::Make => unreachable!("another procedure makes them"),
     };
     if !store_next(node, new).await? || Some(node.files().mark(STAGE)) == reached {
         return Ok(());
     }
     let is_control_plane = node.has_pod(Component::ApiServer);
     if is_control_plane {
-        api::await_answer_under_guard(node, 60).await?;
+        api::await_response_under_guard(node, 60).await?;
         kubelet::require_running(node).await?;
         sign_with_own_file(node).await?;
     }
-    write_authorities(node, step, new);
+    write_cas(node, step, new);
     certificates::trust_in_kubeconfigs(node).await?;
     if is_control_plane {
         kubelet = update_control_plane(node, step).await?;
     }
-    if step == AuthorityStep::Use {
+    if step == CaRotationStep::Use {
         let Some(kubelet) = kubelet else {
             let why = "there is no new certificate for the kubelet";
             return node.fail(ErrorClass::Retryable, why);
@@ -130,7 +127,7 @@ async fn take_step(
         // Each API server adds its authorities to this ConfigMap, and removes none.
         let map = api::system_map("extension-apiserver-authentication");
         let answer = node
-            .step(NodeStep::Api(ApiRoute::Local, ApiRequest::Delete(map)))
+            .step(NodeStep::Api(ApiRoute::Local, ClusterRequest::Delete(map)))
             .await?;
         if answer.has_failed && !answer.errors.contains("(NotFound)") {
             let why = "cannot delete the ConfigMap extension-apiserver-authentication";
@@ -143,7 +140,7 @@ async fn take_step(
 }
 
 /// Stores the new authorities beside those in use. False if the node trusts only them already.
-async fn store_next(node: &mut Node<'_>, new: &AuthorityFiles<'_>) -> NodeResult<bool> {
+async fn store_next(node: &mut NodeSession<'_>, new: &CaFiles<'_>) -> NodeResult<bool> {
     let mut paths: Vec<_> = new
         .iter()
         .map(|(name, _)| format!("{NEXT}/{name}"))
@@ -171,12 +168,12 @@ async fn store_next(node: &mut Node<'_>, new: &AuthorityFiles<'_>) -> NodeResult
     Ok(true)
 }
 
-fn file<'a>(files: &AuthorityFiles<'a>, name: &str) -> Option<&'a str> {
+fn file<'a>(files: &CaFiles<'a>, name: &str) -> Option<&'a str> {
     files.iter().find(|it| it.0 == name).map(|it| it.1)
 }
 
 /// Lets the controller manager here sign with a file of its own, and those of control planes that join.
-async fn sign_with_own_file(node: &mut Node<'_>) -> NodeResult {
+async fn sign_with_own_file(node: &mut NodeSession<'_>) -> NodeResult {
     const FLAG: &str = "cluster-signing-cert-file";
     if !node.files().exists(paths::SIGNER) {
         write_signer(node);
@@ -192,13 +189,13 @@ async fn sign_with_own_file(node: &mut Node<'_>) -> NodeResult {
     Ok(())
 }
 
-fn write_signer(node: &mut Node<'_>) {
+fn write_signer(node: &mut NodeSession<'_>) {
     let signer = pem::first(node.files().mark(paths::CA));
     node.write(paths::SIGNER, signer);
 }
 
 /// The authority that signs comes first in each file, because kubeadm uses that one.
-fn write_authorities(node: &mut Node<'_>, step: AuthorityStep, new: &AuthorityFiles<'_>) {
+fn write_cas(node: &mut NodeSession<'_>, step: CaRotationStep, new: &CaFiles<'_>) {
     for name in AUTHORITIES {
         let Some(certificate) = file(new, &format!("{name}.crt")) else {
             continue;
@@ -207,11 +204,11 @@ fn write_authorities(node: &mut Node<'_>, step: AuthorityStep, new: &AuthorityFi
         let old = pem::certificates(node.files().mark(&path));
         let new_one = pem::certificates(certificate);
         let trusted = match step {
-            AuthorityStep::Make | AuthorityStep::Trust => [old, new_one].concat(),
-            AuthorityStep::Use => [new_one, old].concat(),
-            AuthorityStep::Forget => new_one,
+            CaRotationStep::Make | CaRotationStep::Trust => [old, new_one].concat(),
+            CaRotationStep::Use => [new_one, old].concat(),
+            CaRotationStep::Forget => new_one,
         };
-        let key = file(new, &format!("{name}.key")).filter(|_| step != AuthorityStep::Trust);
+        let key = file(new, &format!("{name}.key")).filter(|_| step != CaRotationStep::Trust);
         if let Some(key) = key {
             node.write(&format!("{}/{name}.key", paths::PKI), key);
         }
@@ -225,14 +222,14 @@ fn write_authorities(node: &mut Node<'_>, step: AuthorityStep, new: &AuthorityFi
 
 /// Returns a new certificate for its kubelet, if this step needs one.
 async fn update_control_plane(
-    node: &mut Node<'_>,
-    step: AuthorityStep,
+    node: &mut NodeSession<'_>,
+    step: CaRotationStep,
 ) -> NodeResult<Option<IssuedCertificate>> {
     write_signer(node);
     let mut issued = None;
     // A member of etcd reads the authorities that it trusts when it starts, and its certificates for each connection.
     let mut turns = READERS.to_vec();
-    if step == AuthorityStep::Use {
+    if step == CaRotationStep::Use {
         certificates::renew(node).await?;
         let client = ClientCertificate::of_kubelet(&node.name());
         issued = Some(credentials::issue(node, client).await?);
@@ -242,12 +239,15 @@ async fn update_control_plane(
     certificates::restart_pods(node, &turns, true).await?;
     // Nodes that join trust what this control plane trusts.
     let trusted = node.files().text(paths::CA).unwrap_or_default().to_owned();
-    api::change_cluster_info(node, |it| it.with_authorities(&trusted)).await?;
+    api::change_cluster_info(node, |it| it.with_cas(&trusted)).await?;
     Ok(issued)
 }
 
 /// Gives the kubelet a certificate and its key. Later ones it gets by itself.
-async fn store_kubelet_certificate(node: &mut Node<'_>, issued: &IssuedCertificate) -> NodeResult {
+async fn store_kubelet_certificate(
+    node: &mut NodeSession<'_>,
+    issued: &IssuedCertificate,
+) -> NodeResult {
     let folder = paths::KUBELET_PKI;
     // It exists only if the cluster signs what kubelets serve with.
     let serving = format!("{folder}/kubelet-server-current.pem");

@@ -2,7 +2,7 @@
 //!
 //! The real world and the simulated one run this code, each with its own [`ClusterDriver`].
 
-mod authorities;
+mod ca_rotation;
 mod driver;
 mod join;
 mod keys;
@@ -12,7 +12,7 @@ pub use driver::{ClusterDriver, ClusterStep, ServingControlPlane};
 pub use keys::key_file;
 
 use crate::config::{KubeadmConfig, LocalValues, NodeRegistration, ServerFile};
-use crate::node::{Node, NodeResult, NodeRole, mark_node, node_name};
+use crate::node::{NodeResult, NodeRole, NodeSession, mark_node, node_name};
 use crate::step::Pending;
 use crate::{certificates, control_plane, init, worker};
 use quorate_manifest::manifest::{Manifest, NodePool, Role};
@@ -24,10 +24,10 @@ use std::net::Ipv4Addr;
 
 /// How long a procedure may take: init and join, and all other changes. That is less than the engine waits (600 s and
 /// 300 s), because an error says more than a missing answer.
-const JOIN_PATIENCE: Span = Span::from_secs(570);
-const CHANGE_PATIENCE: Span = Span::from_secs(280);
+const JOIN_TIMEOUT: Span = Span::from_secs(570);
+const CHANGE_TIMEOUT: Span = Span::from_secs(280);
 /// The same for one that only reads, or makes a few requests to a near API server.
-pub const SHORT_PATIENCE: Span = Span::from_secs(90);
+pub const SHORT_TIMEOUT: Span = Span::from_secs(90);
 
 /// Whether [`answer_call`] is for this call.
 #[must_use]
@@ -41,7 +41,7 @@ pub fn needs_procedures(call: &Call) -> bool {
                 Kind::EtcdMember | Kind::ControlPlane | Kind::Worker
             ) || target.is_certificates()
                 || target.is_system()
-                || target.authority_step().is_some()
+                || target.ca_rotation_step().is_some()
         }
         _ => false,
     }
@@ -76,8 +76,8 @@ struct NodeCall<'a> {
 impl<'a> NodeCall<'a> {
     async fn answer(&self) -> CallResult {
         let (verb, target) = (self.call.verb, &self.call.target);
-        if let Some(step) = target.authority_step() {
-            return Box::pin(self.replace_authorities(step)).await;
+        if let Some(step) = target.ca_rotation_step() {
+            return Box::pin(self.rotate_cas(step)).await;
         } else if target.is_certificates() {
             return Box::pin(self.renew_certificates()).await;
         } else if target.is_system() {
@@ -114,8 +114,8 @@ impl<'a> NodeCall<'a> {
     }
 
     /// The node of its machine, for one procedure.
-    fn node(&self, patience: Span) -> NodeResult<Node<'a>> {
-        self.cluster.node(&self.machine, patience)
+    fn node(&self, timeout: Span) -> NodeResult<NodeSession<'a>> {
+        self.cluster.node(&self.machine, timeout)
     }
 
     fn fingerprint(&self) -> u64 {
@@ -138,9 +138,9 @@ impl<'a> NodeCall<'a> {
         let mut files = config.server_files();
         files.extend(keys::first_key(&config));
         files.push(ServerFile::defaults());
-        let node = self.node(JOIN_PATIENCE)?;
+        let node = self.node(JOIN_TIMEOUT)?;
         let done = init::init(node, &place, &values, &files, self.fingerprint()).await?;
-        let pin = ClusterStep::PinAuthorities(done.value);
+        let pin = ClusterStep::PinCas(done.value);
         self.cluster.step(pin).await?;
         Ok(Reply::Done.with_notes(done.notes))
     }
@@ -151,7 +151,7 @@ impl<'a> NodeCall<'a> {
         let place = self.registration(address, metadata);
         let mut files = config.server_files();
         files.extend(self.missing_keys(&config).await?);
-        let node = self.node(CHANGE_PATIENCE)?;
+        let node = self.node(CHANGE_TIMEOUT)?;
         control_plane::update_control_plane(node, &place, &files).await?;
         // A new control plane has joined with the keys of the others.
         if self.call.verb == Verb::Update {
@@ -169,7 +169,7 @@ impl<'a> NodeCall<'a> {
             self.join_worker(&self.registration(address, &labelled))
                 .await?;
         }
-        let node = self.node(CHANGE_PATIENCE)?;
+        let node = self.node(CHANGE_TIMEOUT)?;
         worker::update_worker(node, worker::region_and_zone(&labelled)).await?;
         if self.call.verb == Verb::Create {
             self.cluster.step(ClusterStep::AwaitTakesPods).await?;
@@ -178,7 +178,7 @@ impl<'a> NodeCall<'a> {
     }
 
     async fn change_timing(&self, timing: (u32, u32)) -> CallResult {
-        let node = self.node(CHANGE_PATIENCE)?;
+        let node = self.node(CHANGE_TIMEOUT)?;
         control_plane::change_etcd_timing(node, timing, self.fingerprint()).await?;
         Ok(Reply::Done)
     }
@@ -187,7 +187,7 @@ impl<'a> NodeCall<'a> {
     /// they have ended. The key for encryption at rest is replaced with them.
     async fn renew_certificates(&self) -> CallResult {
         let config = KubeadmConfig::of(self.manifest)?;
-        let node = self.node(CHANGE_PATIENCE)?;
+        let node = self.node(CHANGE_TIMEOUT)?;
         let done = certificates::renew_certificates(node, self.call.key).await?;
         self.cluster.step(ClusterStep::ForgetCredentials).await?;
         self.replace_key(&config).await?;
@@ -198,7 +198,7 @@ impl<'a> NodeCall<'a> {
     async fn finish_node(&self, role: NodeRole, metadata: &NodeMetadata) -> CallResult {
         let label = ClusterStep::Label(metadata.clone());
         self.cluster.step(label).await?;
-        mark_node(self.node(SHORT_PATIENCE)?, role, self.fingerprint()).await?;
+        mark_node(self.node(SHORT_TIMEOUT)?, role, self.fingerprint()).await?;
         Ok(Reply::Done)
     }
 

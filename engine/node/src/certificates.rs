@@ -2,7 +2,7 @@
 
 use crate::config::NodeRegistration;
 use crate::files::FileChange;
-use crate::node::{Finished, Node, NodeResult, Turn};
+use crate::node::{Finished, NodeResult, NodeSession, Turn};
 use crate::static_pod::Component;
 use crate::step::KubeadmCommand;
 use crate::{api, kubeadm, paths, pods, proxy};
@@ -20,23 +20,26 @@ pub(crate) const READERS: [&[Component]; 2] = [
 ///
 /// # Errors
 /// kubeadm has failed, or a pod does not get ready.
-pub async fn renew_certificates(mut node: Node<'_>, key: IdempotencyKey) -> NodeResult<Finished> {
+pub async fn renew_certificates(
+    mut node: NodeSession<'_>,
+    key: IdempotencyKey,
+) -> NodeResult<Finished> {
     node.begin_on_control_plane("renew the certificates", Turn::Alone)
         .await?;
     let result = renew_once(&mut node, &key.to_string()).await;
     proxy::finish(node, result).await
 }
 
-async fn renew_once(node: &mut Node<'_>, key: &str) -> NodeResult {
+async fn renew_once(node: &mut NodeSession<'_>, key: &str) -> NodeResult {
     if node.files().mark(paths::RENEWED) != key {
         install_new_certificate(node);
         // The API server of an interrupted renewal may be restarting, and must not restart again unwatched.
-        let patience = if node.files().exists(paths::RENEWING) {
+        let timeout = if node.files().exists(paths::RENEWING) {
             30
         } else {
             0
         };
-        let serves = api::answers_within(node, patience).await?;
+        let serves = api::answers_within(node, timeout).await?;
         // Until this file is removed, the machine reports that its certificates have to be renewed.
         node.write(paths::RENEWING, "");
         renew(node).await?;
@@ -49,7 +52,7 @@ async fn renew_once(node: &mut Node<'_>, key: &str) -> NodeResult {
 
 /// Issues the certificates again. kubeadm reads its configuration from the cluster if that answers, else it uses its
 /// defaults.
-pub(crate) async fn renew(node: &mut Node<'_>) -> NodeResult {
+pub(crate) async fn renew(node: &mut NodeSession<'_>) -> NodeResult {
     let renewal = kubeadm::running_command(node, KubeadmCommand::RenewCertificates)?;
     renewal.at(node, api::LOCAL_URL)?.run(node).await?;
     trust_in_kubeconfigs(node).await
@@ -57,7 +60,7 @@ pub(crate) async fn renew(node: &mut Node<'_>) -> NodeResult {
 
 /// Lets the kubeconfigs trust the same authorities as the rest of the node. kubeadm puts only the first one into those
 /// that it renews.
-pub(crate) async fn trust_in_kubeconfigs(node: &mut Node<'_>) -> NodeResult {
+pub(crate) async fn trust_in_kubeconfigs(node: &mut NodeSession<'_>) -> NodeResult {
     let names = [
         "admin",
         "super-admin",
@@ -71,7 +74,7 @@ pub(crate) async fn trust_in_kubeconfigs(node: &mut Node<'_>) -> NodeResult {
     for path in all {
         if node.files().text(&path).is_some() {
             let old = api::kubeconfig(node, &path)?;
-            let new = old.clone().with_authorities(&trusted);
+            let new = old.clone().with_cas(&trusted);
             if new != old {
                 node.write(&path, new.to_string());
             }
@@ -83,7 +86,7 @@ pub(crate) async fn trust_in_kubeconfigs(node: &mut Node<'_>) -> NodeResult {
 /// Restarts static pods that have not read the node's certificates as they are. `serves`: the API server has answered
 /// before. If it has not, nobody can say when the pods are ready.
 pub(crate) async fn restart_pods(
-    node: &mut Node<'_>,
+    node: &mut NodeSession<'_>,
     turns: &[&[Component]],
     serves: bool,
 ) -> NodeResult {
@@ -124,7 +127,7 @@ pub(crate) async fn restart_pods(
 
 /// Puts a new certificate of the API server and its key in place. It does not start with a key that belongs to
 /// another certificate, so procedures begin with this.
-pub(crate) fn install_new_certificate(node: &mut Node<'_>) {
+pub(crate) fn install_new_certificate(node: &mut NodeSession<'_>) {
     for name in ["apiserver.key", "apiserver.crt"] {
         let new = format!("{}/{name}", paths::NEW_CERTIFICATE);
         if node.files().exists(&new) {
@@ -135,7 +138,10 @@ pub(crate) fn install_new_certificate(node: &mut Node<'_>) {
 }
 
 /// Gives the API server a certificate with the manifest's names, if it has others.
-pub(crate) async fn update_names(node: &mut Node<'_>, place: &NodeRegistration<'_>) -> NodeResult {
+pub(crate) async fn update_names(
+    node: &mut NodeSession<'_>,
+    place: &NodeRegistration<'_>,
+) -> NodeResult {
     let names = kubeadm::lines(&node.config().names());
     if node.files().text(paths::NAMES) == Some(&names) {
         return Ok(());

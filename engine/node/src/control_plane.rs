@@ -1,7 +1,7 @@
 //! Procedures of a control plane that exists: its update to the spec, the timing of its etcd, and its end.
 
 use crate::config::{NodeRegistration, ServerFile};
-use crate::node::{Finished, Node, NodeResult, Turn};
+use crate::node::{Finished, NodeResult, NodeSession, Turn};
 use crate::static_pod::Component;
 use crate::step::{ApiRoute, NodeStep};
 use crate::{
@@ -16,7 +16,7 @@ use quorate_model::call::ErrorClass;
 /// `Invalid`: a component does not start with the settings and has its old ones again, or the change would destroy
 /// the cluster. `Busy`: the release is not installed yet.
 pub async fn update_control_plane(
-    mut node: Node<'_>,
+    mut node: NodeSession<'_>,
     place: &NodeRegistration<'_>,
     files: &[ServerFile],
 ) -> NodeResult<Finished> {
@@ -27,7 +27,7 @@ pub async fn update_control_plane(
 }
 
 async fn update(
-    node: &mut Node<'_>,
+    node: &mut NodeSession<'_>,
     place: &NodeRegistration<'_>,
     files: &[ServerFile],
 ) -> NodeResult {
@@ -36,7 +36,7 @@ async fn update(
     // First, because the kubelet runs the pods.
     kubelet::revert(node).await?;
     pods::revert_interrupted(node).await?;
-    api::await_answer_under_guard(node, 120).await?;
+    api::await_response_under_guard(node, 120).await?;
     check_encryption(node)?;
     settings::write_server_files(node, files).await?;
     finish_interrupted(node, place).await?;
@@ -66,7 +66,7 @@ async fn update(
 }
 
 /// Refuses a manifest with which the API server could not read its Secrets any more.
-fn check_encryption(node: &Node<'_>) -> NodeResult {
+fn check_encryption(node: &NodeSession<'_>) -> NodeResult {
     let files = node.files();
     let is_encrypted = files.exists(paths::KEYS) && files.mark(paths::ENCRYPTED) != "identity";
     if is_encrypted && !node.config().reads_keys() {
@@ -78,7 +78,10 @@ fn check_encryption(node: &Node<'_>) -> NodeResult {
 }
 
 /// Finishes an init or a join that was interrupted after everything had started.
-async fn finish_interrupted(node: &mut Node<'_>, place: &NodeRegistration<'_>) -> NodeResult {
+async fn finish_interrupted(
+    node: &mut NodeSession<'_>,
+    place: &NodeRegistration<'_>,
+) -> NodeResult {
     match node.files().mark(paths::BEGUN) {
         init::BEGUN => {
             // kubeadm stores its configuration only near the end.
@@ -103,7 +106,7 @@ async fn finish_interrupted(node: &mut Node<'_>, place: &NodeRegistration<'_>) -
 /// # Errors
 /// The member or its API server does not come back.
 pub async fn change_etcd_timing(
-    mut node: Node<'_>,
+    mut node: NodeSession<'_>,
     timing: (u32, u32),
     fingerprint: u64,
 ) -> NodeResult<Finished> {
@@ -112,7 +115,11 @@ pub async fn change_etcd_timing(
     proxy::finish(node, result).await
 }
 
-async fn set_timing(node: &mut Node<'_>, timing: (u32, u32), fingerprint: u64) -> NodeResult {
+async fn set_timing(
+    node: &mut NodeSession<'_>,
+    timing: (u32, u32),
+    fingerprint: u64,
+) -> NodeResult {
     kubeadm::check_programs(node).await?;
     if !node.has_pod(Component::Etcd) {
         return node.fail(ErrorClass::Retryable, "this machine has no etcd member");
@@ -140,7 +147,7 @@ async fn set_timing(node: &mut Node<'_>, timing: (u32, u32), fingerprint: u64) -
         let deadline = node.deadline(180);
         pods::await_restart(node, Component::Etcd, &mark, deadline, "its new timing").await?;
     }
-    api::await_answer(node, 60, "").await?;
+    api::await_response(node, 60, "").await?;
     proxy::use_own_server(node).await?;
     let kept = api::kept_config(node).await?;
     if flags
@@ -158,7 +165,7 @@ async fn set_timing(node: &mut Node<'_>, timing: (u32, u32), fingerprint: u64) -
 ///
 /// # Errors
 /// Those of the driver.
-pub async fn stop_api_server(mut node: Node<'_>) -> NodeResult<Finished> {
+pub async fn stop_api_server(mut node: NodeSession<'_>) -> NodeResult<Finished> {
     node.begin("stop the API server", Turn::Shared).await?;
     if node.has_pod(Component::ApiServer) {
         let pod = node.pod(Component::ApiServer)?;

@@ -5,7 +5,7 @@
 use crate::api::{self, ConfigMap};
 use crate::config::{JoinCredentials, ServerFile};
 use crate::kubeconfig::Kubeconfig;
-use crate::node::{Finished, Node, NodeResult, NodeRole, Turn};
+use crate::node::{Finished, NodeResult, NodeRole, NodeSession, Turn};
 use crate::step::{ApiRoute, ClientCertificate, KubeadmCommand};
 use crate::{encryption, join, kubeadm, paths, pem};
 use quorate_model::call::ErrorClass;
@@ -29,7 +29,7 @@ pub struct IssuedCertificate {
 /// # Errors
 /// The API server here is not ready, or kubeadm has failed.
 pub async fn invite(
-    mut node: Node<'_>,
+    mut node: NodeSession<'_>,
     joining: &str,
     role: NodeRole,
     ca_cert_hash: String,
@@ -71,7 +71,7 @@ pub async fn invite(
     .await
 }
 
-async fn server_files(node: &mut Node<'_>) -> NodeResult<Vec<ServerFile>> {
+async fn server_files(node: &mut NodeSession<'_>) -> NodeResult<Vec<ServerFile>> {
     node.read_texts(vec![format!("{}/*", paths::SERVER_FILES)])
         .await?;
     let files = node.files().texts_in(paths::SERVER_FILES);
@@ -80,7 +80,7 @@ async fn server_files(node: &mut Node<'_>) -> NodeResult<Vec<ServerFile>> {
     Ok(files.take(MAX_FILES).collect())
 }
 
-async fn create_token(node: &mut Node<'_>, joining: &str) -> NodeResult<String> {
+async fn create_token(node: &mut NodeSession<'_>, joining: &str) -> NodeResult<String> {
     let create = kubeadm::command(node, KubeadmCommand::CreateToken(joining.to_owned()));
     let line = create.at(node, api::LOCAL_URL)?.run(node).await?;
     let token = line
@@ -116,7 +116,7 @@ async fn create_token(node: &mut Node<'_>, joining: &str) -> NodeResult<String> 
 /// # Errors
 /// The machine is no control plane, or kubeadm has failed.
 pub async fn issue_certificate(
-    mut node: Node<'_>,
+    mut node: NodeSession<'_>,
     client: ClientCertificate,
 ) -> NodeResult<Finished<IssuedCertificate>> {
     node.begin_on_control_plane("issue a certificate", Turn::Shared)
@@ -126,7 +126,7 @@ pub async fn issue_certificate(
 }
 
 pub(crate) async fn issue(
-    node: &mut Node<'_>,
+    node: &mut NodeSession<'_>,
     client: ClientCertificate,
 ) -> NodeResult<IssuedCertificate> {
     let values = kubeadm::current_values(node).await?;

@@ -1,10 +1,10 @@
 //! The keys for encryption at rest on one control plane. Does not know in which order control planes get them.
 
 use crate::files::FileChange;
-use crate::node::{Finished, Node, NodeResult, Turn};
+use crate::node::{Finished, NodeResult, NodeSession, Turn};
 use crate::paths;
 use crate::static_pod::Component;
-use crate::step::{ApiRequest, ApiRoute, NodeStep};
+use crate::step::{ApiRoute, ClusterRequest, NodeStep};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use quorate_model::call::ErrorClass;
@@ -47,7 +47,7 @@ pub fn sha256(text: &str) -> String {
     format!("{:x}", Sha256::digest(text))
 }
 
-pub(crate) async fn random_bytes(node: &mut Node<'_>) -> NodeResult<[u8; 32]> {
+pub(crate) async fn random_bytes(node: &mut NodeSession<'_>) -> NodeResult<[u8; 32]> {
     let text = node.require(NodeStep::Random, "generate a key").await?;
     match STANDARD
         .decode(text.trim())
@@ -64,7 +64,7 @@ pub(crate) fn needs_key(file: &str) -> bool {
 }
 
 /// A file with a key of this machine in the place of the placeholders.
-pub(crate) async fn with_new_key(node: &mut Node<'_>, file: &str) -> NodeResult<String> {
+pub(crate) async fn with_new_key(node: &mut NodeSession<'_>, file: &str) -> NodeResult<String> {
     if !needs_key(file) {
         return Ok(file.to_owned());
     }
@@ -79,14 +79,17 @@ pub(crate) async fn with_new_key(node: &mut Node<'_>, file: &str) -> NodeResult<
 ///
 /// # Errors
 /// Those of the driver.
-pub async fn read_keys(mut node: Node<'_>, asks_server: bool) -> NodeResult<Finished<NodeKeys>> {
+pub async fn read_keys(
+    mut node: NodeSession<'_>,
+    asks_server: bool,
+) -> NodeResult<Finished<NodeKeys>> {
     node.begin(TITLE, Turn::Shared).await?;
     let mut in_use = None;
     if node.files().exists(paths::KEYS) {
         node.read_texts(vec![paths::KEYS.to_owned()]).await?;
         if asks_server {
             let metric = node
-                .step(NodeStep::Api(ApiRoute::Local, ApiRequest::KeysInUse))
+                .step(NodeStep::Api(ApiRoute::Local, ClusterRequest::KeysInUse))
                 .await?;
             let hash = metric.output.split_once(",hash=\"sha256:");
             let hash = hash.or(metric.output.split_once("{hash=\"sha256:"));
@@ -116,7 +119,7 @@ pub async fn read_keys(mut node: Node<'_>, asks_server: bool) -> NodeResult<Fini
 ///
 /// # Errors
 /// Those of the driver.
-pub async fn write_keys(mut node: Node<'_>, file: &str) -> NodeResult<Finished> {
+pub async fn write_keys(mut node: NodeSession<'_>, file: &str) -> NodeResult<Finished> {
     node.begin_without_facts(TITLE);
     let file = with_new_key(&mut node, file).await?;
     node.write(paths::KEYS, file);
@@ -127,9 +130,9 @@ pub async fn write_keys(mut node: Node<'_>, file: &str) -> NodeResult<Finished> 
 ///
 /// # Errors
 /// A Secret cannot be written.
-pub async fn rewrite_secrets(mut node: Node<'_>, first: &str) -> NodeResult<Finished> {
+pub async fn rewrite_secrets(mut node: NodeSession<'_>, first: &str) -> NodeResult<Finished> {
     node.begin_without_facts(TITLE);
-    let rewrite = NodeStep::Api(ApiRoute::Local, ApiRequest::RewriteSecrets);
+    let rewrite = NodeStep::Api(ApiRoute::Local, ClusterRequest::RewriteSecrets);
     node.require(rewrite, "rewrite all Secrets").await?;
     mark_keys(node, first).await
 }
@@ -138,7 +141,7 @@ pub async fn rewrite_secrets(mut node: Node<'_>, first: &str) -> NodeResult<Fini
 ///
 /// # Errors
 /// Those of the driver.
-pub async fn mark_keys(mut node: Node<'_>, first: &str) -> NodeResult<Finished> {
+pub async fn mark_keys(mut node: NodeSession<'_>, first: &str) -> NodeResult<Finished> {
     node.begin_without_facts(TITLE);
     node.write(paths::ENCRYPTED, format!("{first}\n"));
     node.finish(()).await
@@ -150,7 +153,7 @@ pub async fn mark_keys(mut node: Node<'_>, first: &str) -> NodeResult<Finished> 
 /// # Errors
 /// Those of the driver.
 pub async fn restore_keys(
-    mut node: Node<'_>,
+    mut node: NodeSession<'_>,
     file: &str,
     is_encrypted: bool,
 ) -> NodeResult<Finished> {

@@ -2,7 +2,7 @@
 
 use crate::config::{LocalValues, NodeRegistration, ServerFile};
 use crate::files::FileChange;
-use crate::node::{Finished, Node, NodeResult, NodeRole, Turn, first_lines};
+use crate::node::{Finished, NodeResult, NodeRole, NodeSession, Turn, first_lines};
 use crate::static_pod::Component;
 use crate::step::{KubeadmCommand, NodeStep};
 use crate::{api, kubeadm, kubelet, paths, proxy, settings};
@@ -13,7 +13,7 @@ pub(crate) const BEGUN: &str = "init";
 
 /// The certificate authorities of a new cluster, as PEM. Later answers of machines are compared with them.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct InitialAuthorities {
+pub struct InitialCas {
     /// That of Kubernetes.
     pub kubernetes: String,
     /// That of etcd.
@@ -27,12 +27,12 @@ pub struct InitialAuthorities {
 /// `Exists`: the machine has another Kubernetes. `Busy`: the release is not installed yet. `Invalid`: kubeadm refuses
 /// the machine or the settings.
 pub async fn init(
-    mut node: Node<'_>,
-    place: &NodeRegistration<'_>,
+    mut node: NodeSession<'_>,
+    registration: &NodeRegistration<'_>,
     values: &LocalValues,
     files: &[ServerFile],
     fingerprint: u64,
-) -> NodeResult<Finished<InitialAuthorities>> {
+) -> NodeResult<Finished<InitialCas>> {
     node.begin("initialize the cluster", Turn::Alone).await?;
     kubeadm::check_programs(&mut node).await?;
     kubeadm::check_unused(&node)?;
@@ -49,10 +49,10 @@ pub async fn init(
         }
         node.write(paths::BEGUN, format!("{BEGUN}\n"));
         settings::write_server_files(&mut node, files).await?;
-        run_kubeadm(&mut node, place, values, continues).await?;
+        run_kubeadm(&mut node, registration, values, continues).await?;
     }
-    node.remove(paths::OLD_AUTHORITIES);
-    api::await_answer(
+    node.remove(paths::OLD_CAS);
+    api::await_response(
         &mut node,
         120,
         ", although the cluster was initialized here",
@@ -69,33 +69,33 @@ pub async fn init(
     // Last, because it says that all of the above is done.
     node.write_fingerprint(paths::MEMBER_MARK, fingerprint);
     let [kubernetes, etcd] = [paths::CA, paths::ETCD_CA].map(|it| node.files().mark(it).to_owned());
-    node.finish(InitialAuthorities { kubernetes, etcd }).await
+    node.finish(InitialCas { kubernetes, etcd }).await
 }
 
 /// `continues`: the API server of an interrupted init runs already.
 pub(crate) async fn run_kubeadm(
-    node: &mut Node<'_>,
-    place: &NodeRegistration<'_>,
+    node: &mut NodeSession<'_>,
+    registration: &NodeRegistration<'_>,
     values: &LocalValues,
     continues: bool,
 ) -> NodeResult {
-    let config = node.config().init(place, values);
+    let config = node.config().init(registration, values);
     let mut skipped = Vec::from_iter(continues.then_some("preflight"));
     if node.config().brings_images() && lacks_coredns(node, &config).await? {
         node.note("the packages have no image of CoreDNS, so the cluster has no DNS service");
         skipped.push("addon/coredns");
     }
-    use_old_authorities(node).await?;
+    use_old_cas(node).await?;
     let names = FileChange::write(paths::NAMES, kubeadm::lines(&node.config().names()));
     let init = kubeadm::command(node, KubeadmCommand::Init(skipped)).with_config(config);
     let init = init.then(Some(names).filter(|_| !node.files().exists(paths::NAMES)));
     let done = FileChange::write(paths::BEGUN, format!("{BEGUN} done\n"));
-    let used = FileChange::Remove(paths::OLD_AUTHORITIES.to_owned());
+    let used = FileChange::Remove(paths::OLD_CAS.to_owned());
     init.then([done, used]).run(node).await.map(drop)
 }
 
 /// Whether the machine has no image of CoreDNS. Other missing images are an error.
-async fn lacks_coredns(node: &mut Node<'_>, config: &str) -> NodeResult<bool> {
+async fn lacks_coredns(node: &mut NodeSession<'_>, config: &str) -> NodeResult<bool> {
     let list = kubeadm::command(node, KubeadmCommand::ListImages).with_config(config.to_owned());
     let wanted = list.attempt(node).await?;
     if wanted.has_failed {
@@ -130,8 +130,8 @@ async fn lacks_coredns(node: &mut Node<'_>, config: &str) -> NodeResult<bool> {
 }
 
 /// Those of an earlier cluster, if this one is recovered from its snapshot. kubeadm makes only what is missing.
-async fn use_old_authorities(node: &mut Node<'_>) -> NodeResult {
-    let folder = paths::OLD_AUTHORITIES;
+async fn use_old_cas(node: &mut NodeSession<'_>) -> NodeResult {
+    let folder = paths::OLD_CAS;
     if !node.files().exists(folder) {
         return Ok(());
     }

@@ -3,9 +3,9 @@
 use crate::config::ServerFile;
 use crate::config::{JoinCredentials, NodeRegistration};
 use crate::files::FileChange;
-use crate::node::{Finished, Node, NodeResult, NodeRole, Turn};
+use crate::node::{Finished, NodeResult, NodeRole, NodeSession, Turn};
 use crate::static_pod::Component;
-use crate::step::{ApiObject, ApiRoute, KubeadmCommand, NodeStep};
+use crate::step::{ApiRoute, ClusterObject, KubeadmCommand, NodeStep};
 use crate::{api, kubeadm, kubelet, paths, pem, settings, worker};
 use quorate_model::call::ErrorClass;
 use quorate_model::graph::API_PROXY_PORT;
@@ -45,18 +45,21 @@ impl JoinState {
 /// # Errors
 /// `Exists`: the machine has another Kubernetes. `Busy`: the release is not installed yet. `Retryable`: a worker cannot
 /// ask the cluster.
-pub async fn join_state(mut node: Node<'_>, role: NodeRole) -> NodeResult<Finished<JoinState>> {
+pub async fn join_state(
+    mut node: NodeSession<'_>,
+    role: NodeRole,
+) -> NodeResult<Finished<JoinState>> {
     node.begin("read the state of the node", Turn::Alone)
         .await?;
     kubeadm::check_programs(&mut node).await?;
     kubeadm::check_unused(&node)?;
     let has_credentials = node.files().text(paths::KUBELET_CONF).is_some();
-    let (if_working, patience) = match node.files().mark(paths::BEGUN) {
+    let (if_working, timeout) = match node.files().mark(paths::BEGUN) {
         "" => return node.finish(JoinState::NotBegun).await,
         begun if begun.ends_with(" done") => (JoinState::Joined, 20),
         _ => (JoinState::Running, if has_credentials { 30 } else { 0 }),
     };
-    let deadline = node.deadline(patience);
+    let deadline = node.deadline(timeout);
     while !works(&mut node, role).await? {
         if node.waits(deadline).await? {
             continue;
@@ -75,12 +78,12 @@ pub async fn join_state(mut node: Node<'_>, role: NodeRole) -> NodeResult<Finish
         return node.finish(JoinState::Interrupted).await;
     }
     if if_working == JoinState::Joined {
-        note_two_authorities(&mut node);
+        note_two_cas(&mut node);
     }
     node.finish(if_working).await
 }
 
-async fn works(node: &mut Node<'_>, role: NodeRole) -> NodeResult<bool> {
+async fn works(node: &mut NodeSession<'_>, role: NodeRole) -> NodeResult<bool> {
     match role {
         NodeRole::ControlPlane => Ok(node.has_pod(Component::Etcd) && api::answers(node).await?),
         NodeRole::Worker => kubelet::is_registered(node).await,
@@ -93,8 +96,8 @@ async fn works(node: &mut Node<'_>, role: NodeRole) -> NodeResult<bool> {
 /// # Errors
 /// As [`join_state`]. `Invalid`: kubeadm refuses the machine or the settings.
 pub async fn join(
-    mut node: Node<'_>,
-    place: &NodeRegistration<'_>,
+    mut node: NodeSession<'_>,
+    registration: &NodeRegistration<'_>,
     credentials: Option<&JoinCredentials>,
     member: Option<u64>,
 ) -> NodeResult<Finished> {
@@ -103,13 +106,13 @@ pub async fn join(
     kubeadm::check_programs(&mut node).await?;
     kubeadm::check_unused(&node)?;
     if let Some(credentials) = credentials {
-        run_kubeadm(&mut node, place, credentials, role).await?;
+        run_kubeadm(&mut node, registration, credentials, role).await?;
     } else if node.files().mark(paths::BEGUN) == BEGUN {
         mark_in_cluster(&mut node).await?;
         node.write(paths::BEGUN, DONE);
     }
     remove_drop_in(&mut node).await?;
-    note_two_authorities(&mut node);
+    note_two_cas(&mut node);
     worker::make_pod_folder(&mut node);
     kubelet::lead_through_proxy(&mut node).await?;
     let kept = match role {
@@ -141,8 +144,8 @@ pub async fn join(
 }
 
 async fn run_kubeadm(
-    node: &mut Node<'_>,
-    place: &NodeRegistration<'_>,
+    node: &mut NodeSession<'_>,
+    registration: &NodeRegistration<'_>,
     credentials: &JoinCredentials,
     role: NodeRole,
 ) -> NodeResult {
@@ -170,7 +173,7 @@ async fn run_kubeadm(
     }
     // Through the machine's own proxy, which knows the live API servers.
     let endpoint = format!("127.0.0.1:{API_PROXY_PORT}");
-    let config = node.config().join(place, credentials, &endpoint);
+    let config = node.config().join(registration, credentials, &endpoint);
     let join = kubeadm::command(node, KubeadmCommand::Join).with_config(config);
     let joined = join
         .then([FileChange::write(paths::BEGUN, DONE)])
@@ -193,7 +196,7 @@ fn drop_in() -> String {
     )
 }
 
-async fn remove_drop_in(node: &mut Node<'_>) -> NodeResult {
+async fn remove_drop_in(node: &mut NodeSession<'_>) -> NodeResult {
     if node.files().exists(paths::JOIN_DROP_IN) {
         node.remove(paths::JOIN_DROP_IN);
         node.require(NodeStep::ReloadUnits, "reload systemd")
@@ -203,16 +206,16 @@ async fn remove_drop_in(node: &mut Node<'_>) -> NodeResult {
 }
 
 /// Notes that the node has joined while the certificate authorities are replaced.
-fn note_two_authorities(node: &mut Node<'_>) {
+fn note_two_cas(node: &mut NodeSession<'_>) {
     let trusted = pem::certificates(node.files().mark(paths::CA));
-    if trusted.len() > 1 && !node.files().exists(paths::AUTHORITY_STAGE) {
-        node.write(paths::AUTHORITY_STAGE, "known\n");
+    if trusted.len() > 1 && !node.files().exists(paths::CA_ROTATION_STAGE) {
+        node.write(paths::CA_ROTATION_STAGE, "known\n");
     }
 }
 
 /// Does what kubeadm does last: sets its annotation and its labels. Taints follow with the spec.
-pub(crate) async fn mark_in_cluster(node: &mut Node<'_>) -> NodeResult {
-    let (object, config) = (ApiObject::node(&node.name()), node.config());
+pub(crate) async fn mark_in_cluster(node: &mut NodeSession<'_>) -> NodeResult {
+    let (object, config) = (ClusterObject::node(&node.name()), node.config());
     let socket = json!({"kubeadm.alpha.kubernetes.io/cri-socket": config.release().runtime()});
     let change = json!({"metadata": {"annotations": socket}});
     api::patch(node, ApiRoute::Kubelet, object.clone(), change).await?;

@@ -5,16 +5,16 @@ mod errors;
 use crate::api::{self, KeptConfig};
 use crate::config::{KubeadmConfig, LocalValues, NodeRegistration};
 use crate::files::FileChange;
-use crate::node::{Node, NodeResult, first_lines};
+use crate::node::{NodeResult, NodeSession, first_lines};
 use crate::paths;
 use crate::static_pod::Component;
-use crate::step::{KubeadmCommand, KubeadmRun, NodeAnswer, NodeStep};
+use crate::step::{KubeadmCommand, KubeadmRun, NodeResponse, NodeStep};
 use quorate_model::call::ErrorClass;
 
 /// Checks that the release of the manifest is installed.
-pub(crate) async fn check_programs(node: &mut Node<'_>) -> NodeResult {
+pub(crate) async fn check_programs(node: &mut NodeSession<'_>) -> NodeResult {
     let release = node.release();
-    let has = |node: &Node<'_>, name| node.files().exists(&paths::program(&release, name));
+    let has = |node: &NodeSession<'_>, name| node.files().exists(&paths::program(&release, name));
     for name in ["kubeadm", "kubelet", "kubectl"] {
         if !has(node, name) && node.step(NodeStep::FindProgram(name)).await?.has_failed {
             let why = format!("the machine is not prepared for Kubernetes yet: no {name}");
@@ -35,7 +35,7 @@ pub(crate) async fn check_programs(node: &mut Node<'_>) -> NodeResult {
 }
 
 /// Refuses a machine with a Kubernetes that Quorate has not installed.
-pub(crate) fn check_unused(node: &Node<'_>) -> NodeResult {
+pub(crate) fn check_unused(node: &NodeSession<'_>) -> NodeResult {
     let etcd = Component::Etcd.path();
     let traces = [
         paths::KUBELET_CONF,
@@ -57,7 +57,7 @@ pub(crate) fn check_unused(node: &Node<'_>) -> NodeResult {
 }
 
 /// A run of the release that the manifest asks for.
-pub(crate) fn command(node: &Node<'_>, command: KubeadmCommand) -> KubeadmRun {
+pub(crate) fn command(node: &NodeSession<'_>, command: KubeadmCommand) -> KubeadmRun {
     let release = node.release();
     KubeadmRun {
         arguments: arguments(&command, &node.config(), &release),
@@ -70,7 +70,10 @@ pub(crate) fn command(node: &Node<'_>, command: KubeadmCommand) -> KubeadmRun {
 }
 
 /// A run of the release that the control plane has. Another one may be wanted and not be installed yet.
-pub(crate) fn running_command(node: &Node<'_>, command: KubeadmCommand) -> NodeResult<KubeadmRun> {
+pub(crate) fn running_command(
+    node: &NodeSession<'_>,
+    command: KubeadmCommand,
+) -> NodeResult<KubeadmRun> {
     let release = node.pod(Component::ApiServer)?.tag().to_owned();
     Ok(KubeadmRun {
         arguments: arguments(&command, &node.config(), &release),
@@ -137,7 +140,7 @@ impl KubeadmRun {
     }
 
     /// As the administrator, at the API server with this URL.
-    pub(crate) fn at(mut self, node: &Node<'_>, url: &str) -> NodeResult<Self> {
+    pub(crate) fn at(mut self, node: &NodeSession<'_>, url: &str) -> NodeResult<Self> {
         let admin = api::kubeconfig(node, paths::ADMIN_CONF)?;
         self.kubeconfig = Some(admin.with_server(url).to_string());
         Ok(self)
@@ -149,7 +152,7 @@ impl KubeadmRun {
     }
 
     /// Runs it, and reads the facts again that it may have changed.
-    pub(crate) async fn attempt(self, node: &mut Node<'_>) -> NodeResult<NodeAnswer> {
+    pub(crate) async fn attempt(self, node: &mut NodeSession<'_>) -> NodeResult<NodeResponse> {
         let changes_node = self.command.changes_node();
         let answer = node.step(NodeStep::Kubeadm(self)).await?;
         if changes_node {
@@ -159,7 +162,7 @@ impl KubeadmRun {
     }
 
     /// The same where it has to succeed. Returns its output.
-    pub(crate) async fn run(self, node: &mut Node<'_>) -> NodeResult<String> {
+    pub(crate) async fn run(self, node: &mut NodeSession<'_>) -> NodeResult<String> {
         let command = self.command.clone();
         let answer = self.attempt(node).await?;
         // The output of the others may be secret.
@@ -178,7 +181,7 @@ impl KubeadmRun {
 }
 
 /// The values of kubeadm's configuration that a control plane has now, in a cluster of this version.
-pub(crate) fn local_values(node: &Node<'_>, version: &str) -> NodeResult<LocalValues> {
+pub(crate) fn local_values(node: &NodeSession<'_>, version: &str) -> NodeResult<LocalValues> {
     let (server, etcd) = (node.pod(Component::ApiServer)?, node.pod(Component::Etcd)?);
     let ms = |name: &str| etcd.flag(name)?.parse().ok();
     Ok(LocalValues {
@@ -194,14 +197,14 @@ pub(crate) fn local_values(node: &Node<'_>, version: &str) -> NodeResult<LocalVa
 }
 
 /// The same with the version that the cluster has.
-pub(crate) async fn current_values(node: &mut Node<'_>) -> NodeResult<LocalValues> {
+pub(crate) async fn current_values(node: &mut NodeSession<'_>) -> NodeResult<LocalValues> {
     let kept = api::kept_config(node).await?;
     local_values(node, &kept.kubernetes_version)
 }
 
 /// Stores the manifest's configuration in the cluster, from which later joins and upgrades take theirs.
 pub(crate) async fn upload_config(
-    node: &mut Node<'_>,
+    node: &mut NodeSession<'_>,
     place: Option<&NodeRegistration<'_>>,
 ) -> NodeResult {
     // Init has left CoreDNS out, or somebody has removed an add-on. An upgrade would install it otherwise.
@@ -223,7 +226,7 @@ pub(crate) async fn upload_config(
 }
 
 /// Undoes an interrupted init or join.
-pub(crate) async fn reset(node: &mut Node<'_>) -> NodeResult {
+pub(crate) async fn reset(node: &mut NodeSession<'_>) -> NodeResult {
     let answer = command(node, KubeadmCommand::Reset).attempt(node).await?;
     if answer.has_failed {
         let words = errors::last_lines(&answer.output, 2);
@@ -242,7 +245,7 @@ pub(crate) async fn reset(node: &mut Node<'_>) -> NodeResult {
         paths::PODS_BEFORE,
         paths::KUBELET_BEFORE,
         paths::UPGRADING,
-        paths::AUTHORITY_STAGE,
+        paths::CA_ROTATION_STAGE,
     ] {
         node.change(FileChange::Remove(path.to_owned()));
     }
@@ -250,7 +253,7 @@ pub(crate) async fn reset(node: &mut Node<'_>) -> NodeResult {
 }
 
 /// Stores the names in a new certificate, which kubeadm has taken from its configuration in the cluster.
-pub(crate) fn store_names(node: &mut Node<'_>, kept: &KeptConfig) {
+pub(crate) fn store_names(node: &mut NodeSession<'_>, kept: &KeptConfig) {
     if !node.files().exists(paths::NAMES) {
         node.write(paths::NAMES, lines(kept.names()));
     }

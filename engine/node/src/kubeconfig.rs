@@ -67,7 +67,7 @@ impl Kubeconfig {
 
     /// The same with other authorities. One that names a file stays as it is.
     #[must_use]
-    pub fn with_authorities(mut self, pem: &str) -> Self {
+    pub fn with_cas(mut self, pem: &str) -> Self {
         let clusters = self.clusters.iter_mut();
         for data in clusters.filter_map(|it| it.cluster.certificate_authority_data.as_mut()) {
             *data = STANDARD.encode(pem);
@@ -112,6 +112,6 @@ mod tests {
         let config = config.with_server("https://127.0.0.1:7443");
         let expected = text.replace("api.shop.internal:6443", "127.0.0.1:7443");
         let expected = expected.replace("T0xE", "TkVX");
-        assert_eq!(config.with_authorities("NEW").to_string(), expected);
+        assert_eq!(config.with_cas("NEW").to_string(), expected);
     }
 }

@@ -2,8 +2,8 @@
 
 use crate::api::{self, Condition, Lookup};
 use crate::files::FileChange;
-use crate::node::{Node, NodeResult, last_error};
-use crate::step::{ApiObject, ApiRequest, ApiRoute, KubeadmCommand, NodeStep};
+use crate::node::{NodeResult, NodeSession, last_error};
+use crate::step::{ApiRoute, ClusterObject, ClusterRequest, KubeadmCommand, NodeStep};
 use crate::{kubeadm, paths};
 use quorate_manifest::manifest::CniName;
 use quorate_manifest::time::Span;
@@ -11,10 +11,10 @@ use quorate_model::call::ErrorClass;
 use serde::Deserialize;
 
 /// How long a restarted kubelet may need to report, in seconds.
-const PATIENCE_S: u64 = 60;
+const TIMEOUT_S: u64 = 60;
 
 /// After this time the node gives the kubelet its old settings by itself.
-const FAILSAFE: Span = Span::from_secs(PATIENCE_S + 90);
+const FAILSAFE: Span = Span::from_secs(TIMEOUT_S + 90);
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -36,20 +36,20 @@ struct NodeInfo {
 }
 
 /// Reads this node with the kubelet's credentials.
-async fn status(node: &mut Node<'_>) -> NodeResult<Lookup<NodeObject>> {
-    let object = ApiObject::node(&node.name());
+async fn status(node: &mut NodeSession<'_>) -> NodeResult<Lookup<NodeObject>> {
+    let object = ClusterObject::node(&node.name());
     api::get(node, ApiRoute::Kubelet, object).await
 }
 
 /// Whether the cluster knows this node.
-pub(crate) async fn is_registered(node: &mut Node<'_>) -> NodeResult<bool> {
+pub(crate) async fn is_registered(node: &mut NodeSession<'_>) -> NodeResult<bool> {
     let has_credentials = node.files().text(paths::KUBELET_CONF).is_some();
     Ok(has_credentials && status(node).await?.found().is_some())
 }
 
 /// Comes before etcd gets another pod. A kubelet that hangs would restart it when it works again, which may be when
 /// the other members cannot do without it. One with another address for its health is not asked.
-pub(crate) async fn require_running(node: &mut Node<'_>) -> NodeResult {
+pub(crate) async fn require_running(node: &mut NodeSession<'_>) -> NodeResult {
     let config = node.config();
     let mut settings = config.settings().kubelet.keys();
     if settings.any(|name| name.starts_with("healthz")) {
@@ -64,7 +64,7 @@ pub(crate) async fn require_running(node: &mut Node<'_>) -> NodeResult {
 }
 
 /// The cause if no API server answers this node. None if one does, also with a refusal.
-pub(crate) async fn why_cut_off(node: &mut Node<'_>) -> NodeResult<Option<String>> {
+pub(crate) async fn why_cut_off(node: &mut NodeSession<'_>) -> NodeResult<Option<String>> {
     const SIGNS: [&str; 7] = [
         "refused",
         "reset by peer",
@@ -81,7 +81,7 @@ pub(crate) async fn why_cut_off(node: &mut Node<'_>) -> NodeResult<Option<String
 }
 
 /// Waits until the node is ready, or lacks only a network plugin that is installed once it exists.
-pub(crate) async fn await_ready(node: &mut Node<'_>) -> NodeResult {
+pub(crate) async fn await_ready(node: &mut NodeSession<'_>) -> NodeResult {
     const SECONDS: u64 = 120;
     let plugin_follows = node.config().settings().cni.name != CniName::Bridge;
     let deadline = node.deadline(SECONDS);
@@ -100,7 +100,7 @@ pub(crate) async fn await_ready(node: &mut Node<'_>) -> NodeResult {
             let why = format!("the node is not Ready after {SECONDS} s: {why}");
             return node.fail(ErrorClass::Retryable, why);
         }
-        let wait = NodeStep::Api(ApiRoute::Kubelet, ApiRequest::AwaitReady(node.name()));
+        let wait = NodeStep::Api(ApiRoute::Kubelet, ClusterRequest::AwaitReady(node.name()));
         if node.step(wait).await?.has_failed {
             node.waits(deadline).await?;
         }
@@ -117,7 +117,7 @@ fn lacks_plugin(message: &str) -> bool {
 }
 
 /// Selects the kubelet of the manifest's release for its next start.
-pub(crate) async fn select_release(node: &mut Node<'_>) -> NodeResult {
+pub(crate) async fn select_release(node: &mut NodeSession<'_>) -> NodeResult {
     let program = paths::program(&node.release(), "kubelet");
     let link = node
         .files()
@@ -135,7 +135,7 @@ pub(crate) async fn select_release(node: &mut Node<'_>) -> NodeResult {
 }
 
 /// Returns the node's time before the restart.
-async fn restart(node: &mut Node<'_>, kill: bool) -> NodeResult<String> {
+async fn restart(node: &mut NodeSession<'_>, kill: bool) -> NodeResult<String> {
     let step = NodeStep::RestartKubelet { kill };
     let time = node.require(step, "restart the kubelet").await?;
     node.remove(paths::KUBELET_OUTDATED);
@@ -143,11 +143,11 @@ async fn restart(node: &mut Node<'_>, kill: bool) -> NodeResult<String> {
 }
 
 /// Restarts it. Returns whether it has reported to the API since.
-pub(crate) async fn reports_after_restart(node: &mut Node<'_>) -> NodeResult<bool> {
+pub(crate) async fn reports_after_restart(node: &mut NodeSession<'_>) -> NodeResult<bool> {
     // Reports have whole seconds, and the last one before the restart must not count.
     node.step(NodeStep::Pause(Span::from_secs(1))).await?;
     let since = restart(node, false).await?;
-    let deadline = node.deadline(PATIENCE_S);
+    let deadline = node.deadline(TIMEOUT_S);
     loop {
         let found = status(node).await?.found().unwrap_or_default();
         let ready = Condition::ready(&found.status.conditions);
@@ -161,7 +161,7 @@ pub(crate) async fn reports_after_restart(node: &mut Node<'_>) -> NodeResult<boo
 }
 
 /// Lets the kubelet use the node's proxy, so that it needs neither a load balancer nor DNS.
-pub(crate) async fn lead_through_proxy(node: &mut Node<'_>) -> NodeResult {
+pub(crate) async fn lead_through_proxy(node: &mut NodeSession<'_>) -> NodeResult {
     let config = api::kubeconfig(node, paths::KUBELET_CONF)?;
     if config.server() != api::proxy_url() {
         node.write(paths::KUBELET_OUTDATED, "");
@@ -175,13 +175,16 @@ pub(crate) async fn lead_through_proxy(node: &mut Node<'_>) -> NodeResult {
 }
 
 /// The release of the running kubelet; empty if the API does not say.
-pub(crate) async fn release(node: &mut Node<'_>) -> NodeResult<String> {
+pub(crate) async fn release(node: &mut NodeSession<'_>) -> NodeResult<String> {
     let found = status(node).await?.found().unwrap_or_default();
     Ok(found.status.node_info.kubelet_version)
 }
 
 /// Changes the arguments of the kubelet's next start. `change` returns none to drop one.
-pub(crate) fn change_arguments(node: &mut Node<'_>, change: impl Fn(&str) -> Option<String>) {
+pub(crate) fn change_arguments(
+    node: &mut NodeSession<'_>,
+    change: impl Fn(&str) -> Option<String>,
+) {
     let Some(old) = node.files().text(paths::KUBELET_FLAGS) else {
         return;
     };
@@ -201,7 +204,7 @@ pub(crate) fn change_arguments(node: &mut Node<'_>, change: impl Fn(&str) -> Opt
 }
 
 /// Lets the kubelet run the manifest's release, through the node's proxy.
-pub(crate) async fn upgrade(node: &mut Node<'_>) -> NodeResult {
+pub(crate) async fn upgrade(node: &mut NodeSession<'_>) -> NodeResult {
     // A worker may have skipped the release of kubeadm that removes this argument.
     if node.config().release().refuses_pod_infra_image() {
         let is_obsolete = |it: &str| it.starts_with("--pod-infra-container-image=");
@@ -230,7 +233,7 @@ fn reversion() -> FileChange {
 }
 
 /// Takes an unfinished change of settings back: nobody knows which ones the kubelet has read, and whether it runs.
-pub(crate) async fn revert(node: &mut Node<'_>) -> NodeResult {
+pub(crate) async fn revert(node: &mut NodeSession<'_>) -> NodeResult {
     if node.files().exists(paths::KUBELET_BEFORE) {
         node.change(reversion());
         // Else its report could come so late that it passes for one with the next settings.
@@ -241,7 +244,7 @@ pub(crate) async fn revert(node: &mut Node<'_>) -> NodeResult {
 }
 
 /// Gives the kubelet the settings that the cluster has for all nodes, and restarts it if they differ. Its pods continue.
-pub(crate) async fn update_settings(node: &mut Node<'_>) -> NodeResult {
+pub(crate) async fn update_settings(node: &mut NodeSession<'_>) -> NodeResult {
     let (kept, config) = (paths::KUBELET_BEFORE, paths::KUBELET_CONFIG);
     let failsafe = NodeStep::Failsafe {
         name: "kubelet",

@@ -9,7 +9,7 @@
 //! Must not know how a step reaches a machine, nor whose turn it is.
 
 mod api;
-mod authorities;
+mod ca_rotation;
 mod calls;
 mod certificates;
 mod config;
@@ -39,9 +39,9 @@ mod worker;
 mod workloads;
 mod yaml;
 
-pub use authorities::{AuthorityFiles, make_authorities, put_authorities, replace_authorities};
+pub use ca_rotation::{CaFiles, generate_cas, put_cas, rotate_cas};
 pub use calls::{
-    ClusterDriver, ClusterStep, SHORT_PATIENCE, ServingControlPlane, answer_call, key_file,
+    ClusterDriver, ClusterStep, SHORT_TIMEOUT, ServingControlPlane, answer_call, key_file,
     needs_procedures,
 };
 pub use certificates::renew_certificates;
@@ -56,11 +56,11 @@ pub use encryption::{
     rewrite_secrets, sha256, write_keys,
 };
 pub use files::{FileChange, NodeFiles};
-pub use init::{InitialAuthorities, init};
+pub use init::{InitialCas, init};
 pub use join::{JoinState, join, join_state};
 pub use key_file::{EncryptionKey, KeyFile};
 pub use kubeconfig::Kubeconfig;
-pub use node::{Finished, Node, NodeResult, NodeRole, mark_node, node_name};
+pub use node::{Finished, NodeResult, NodeRole, NodeSession, mark_node, node_name};
 pub use reboot::{MaintenanceStage, begin_maintenance, end_maintenance, maintenance_stage};
 pub use restore::{
     EtcdPaths, EtcdRestoreSource, RestoreAction, RestoreStep, StoppedMember, restore, restore_plan,
@@ -68,8 +68,8 @@ pub use restore::{
 };
 pub use static_pod::{Component, StaticPod};
 pub use step::{
-    ApiObject, ApiRequest, ApiRoute, ClientCertificate, EtcdStep, KubeadmCommand, KubeadmRun,
-    NodeAnswer, NodeDriver, NodeStep, Pending, SystemStep,
+    ApiRoute, ClientCertificate, ClusterObject, ClusterRequest, EtcdStep, KubeadmCommand,
+    KubeadmRun, NodeDriver, NodeResponse, NodeStep, Pending, SystemStep,
 };
 pub use worker::{region_and_zone, update_worker};
 pub use workloads::restart_workloads;

@@ -6,7 +6,7 @@ use crate::config::KubeadmConfig;
 use crate::files::{FileChange, NodeFiles};
 use crate::paths;
 use crate::static_pod::{Component, StaticPod};
-use crate::step::{NodeAnswer, NodeDriver, NodeStep};
+use crate::step::{NodeDriver, NodeResponse, NodeStep};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, ErrorClass};
@@ -24,7 +24,7 @@ const TEXTS: [&str; 16] = [
     paths::RENEWED,
     paths::UPGRADING,
     paths::SETTINGS,
-    paths::AUTHORITY_STAGE,
+    paths::CA_ROTATION_STAGE,
     "/var/lib/quorate/pods.before/*.yaml",
     paths::ADMIN_CONF,
     paths::KUBELET_CONF,
@@ -43,7 +43,7 @@ const NAMES: [&str; 19] = [
     paths::RENEWING,
     paths::SETTINGS_CHANGING,
     paths::KUBELET_BEFORE,
-    paths::OLD_AUTHORITIES,
+    paths::OLD_CAS,
     paths::MANIFESTS,
     "/etc/kubernetes/quorate/*",
     paths::SIGNER,
@@ -106,7 +106,7 @@ pub fn node_name(machine: &ResourceId) -> String {
 }
 
 /// A node, for one procedure.
-pub struct Node<'a> {
+pub struct NodeSession<'a> {
     driver: Box<dyn NodeDriver + 'a>,
     config: KubeadmConfig<'a>,
     machine: ResourceId,
@@ -121,7 +121,7 @@ pub struct Node<'a> {
     is_cut_off: bool,
 }
 
-impl<'a> Node<'a> {
+impl<'a> NodeSession<'a> {
     /// The node of a machine.
     ///
     /// # Errors
@@ -204,7 +204,7 @@ impl<'a> Node<'a> {
     }
 
     /// Takes a step, after the changes that wait.
-    pub(crate) async fn step(&mut self, step: NodeStep) -> NodeResult<NodeAnswer> {
+    pub(crate) async fn step(&mut self, step: NodeStep) -> NodeResult<NodeResponse> {
         self.send_changes().await?;
         self.send(&step).await
     }
@@ -228,7 +228,7 @@ impl<'a> Node<'a> {
         Ok(())
     }
 
-    async fn send(&mut self, step: &NodeStep) -> NodeResult<NodeAnswer> {
+    async fn send(&mut self, step: &NodeStep) -> NodeResult<NodeResponse> {
         let answer = self.driver.step(self.title, step).await;
         self.is_cut_off |= answer.is_err();
         self.now = answer.as_ref().map_or(self.now, |it| it.at);
@@ -351,7 +351,7 @@ impl<'a> Node<'a> {
 /// # Errors
 /// Those of the driver.
 pub async fn mark_node(
-    mut node: Node<'_>,
+    mut node: NodeSession<'_>,
     role: NodeRole,
     fingerprint: u64,
 ) -> NodeResult<Finished> {

@@ -27,7 +27,7 @@ pub const ETCD_CA: &str = "/etc/kubernetes/pki/etcd/ca.crt";
 /// The certificate with which controller managers sign, once authorities have been replaced.
 pub const SIGNER: &str = "/etc/kubernetes/pki/signer.crt";
 /// New authorities that are about to replace the others.
-pub const NEXT_AUTHORITIES: &str = "/etc/kubernetes/pki/next";
+pub const NEXT_CAS: &str = "/etc/kubernetes/pki/next";
 /// A new certificate of the API server and its key, until both have replaced the old ones.
 pub const NEW_CERTIFICATE: &str = "/etc/kubernetes/pki/apiserver.new";
 
@@ -76,9 +76,9 @@ pub const PODS_BEFORE: &str = "/var/lib/quorate/pods.before";
 /// The kubelet's settings, while it has not reported with new ones.
 pub const KUBELET_BEFORE: &str = "/var/lib/quorate/kubelet.before";
 /// The last complete step towards new authorities: `known`, `trusted` or `used`.
-pub const AUTHORITY_STAGE: &str = "/var/lib/quorate/new-authorities";
+pub const CA_ROTATION_STAGE: &str = "/var/lib/quorate/new-authorities";
 /// The authorities of an earlier cluster, for the next init.
-pub const OLD_AUTHORITIES: &str = "/var/lib/quorate/authorities";
+pub const OLD_CAS: &str = "/var/lib/quorate/authorities";
 /// The boot in which its maintenance has begun, and how far that is.
 pub const REBOOTING: &str = "/var/lib/quorate/rebooting";
 /// Old data of etcd, with a folder for each restoration.

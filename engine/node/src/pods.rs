@@ -2,9 +2,9 @@
 
 use crate::api::{self, Condition, ObjectMetadata};
 use crate::files::FileChange;
-use crate::node::{Node, NodeResult, last_error};
+use crate::node::{NodeResult, NodeSession, last_error};
 use crate::static_pod::{Component, MARK, StaticPod};
-use crate::step::{ApiObject, ApiRoute, NodeStep};
+use crate::step::{ApiRoute, ClusterObject, NodeStep};
 use crate::{paths, proxy};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::ErrorClass;
@@ -13,10 +13,10 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 /// How long a pod with new settings may need to get ready, in seconds.
-const PATIENCE_S: u64 = 100;
+const TIMEOUT_S: u64 = 100;
 
 /// After this time the node brings the old pod back by itself. A last look may wait for two timeouts.
-const FAILSAFE: Span = Span::from_secs(PATIENCE_S + 50);
+const FAILSAFE: Span = Span::from_secs(TIMEOUT_S + 50);
 
 /// What the kubelet reports of a static pod.
 #[derive(Default, Deserialize)]
@@ -52,9 +52,9 @@ pub(crate) fn mark_of(text: &str) -> String {
 
 /// Whether a static pod runs with this mark, and is ready. The kubelet's first probe comes only after 10 to 20 s, so
 /// the pod is also asked directly. Before the new container runs, the old one would answer that.
-async fn runs(node: &mut Node<'_>, component: Component, mark: &str) -> NodeResult<bool> {
+async fn runs(node: &mut NodeSession<'_>, component: Component, mark: &str) -> NodeResult<bool> {
     let name = format!("{}-{}", component.name(), node.name());
-    let object = ApiObject::new("pods", "kube-system", &name);
+    let object = ClusterObject::new("pods", "kube-system", &name);
     let pod = api::get::<MirrorPod>(node, ApiRoute::Proxy, object).await?;
     let Some(pod) = pod
         .found()
@@ -72,7 +72,7 @@ async fn runs(node: &mut Node<'_>, component: Component, mark: &str) -> NodeResu
 
 /// Whether that is so before a deadline.
 pub(crate) async fn runs_before(
-    node: &mut Node<'_>,
+    node: &mut NodeSession<'_>,
     component: Component,
     mark: &str,
     deadline: Time,
@@ -86,7 +86,7 @@ pub(crate) async fn runs_before(
 }
 
 /// Lets the kubelet restart a static pod, unless it has this mark already.
-pub(crate) fn write(node: &mut Node<'_>, component: Component, pod: StaticPod, mark: &str) {
+pub(crate) fn write(node: &mut NodeSession<'_>, component: Component, pod: StaticPod, mark: &str) {
     let pod = pod.with_mark(Some(mark));
     if node.pod(component).ok().as_ref() != Some(&pod) {
         node.write(&component.path(), pod.to_string());
@@ -95,7 +95,7 @@ pub(crate) fn write(node: &mut Node<'_>, component: Component, pod: StaticPod, m
 
 /// Waits until a pod has restarted with a mark. `with` says what is new.
 pub(crate) async fn await_restart(
-    node: &mut Node<'_>,
+    node: &mut NodeSession<'_>,
     component: Component,
     mark: &str,
     deadline: Time,
@@ -110,14 +110,14 @@ pub(crate) async fn await_restart(
 }
 
 /// Waits for the API server after restarts, and lets clients use it again.
-pub(crate) async fn serve_again(node: &mut Node<'_>) -> NodeResult {
-    api::await_answer(node, 30, " after its restart").await?;
+pub(crate) async fn serve_again(node: &mut NodeSession<'_>) -> NodeResult {
+    api::await_response(node, 30, " after its restart").await?;
     proxy::use_own_server(node).await
 }
 
 /// Replaces a static pod if it differs. If the new one does not get ready, the old one returns.
 pub(crate) async fn replace(
-    node: &mut Node<'_>,
+    node: &mut NodeSession<'_>,
     component: Component,
     new: StaticPod,
 ) -> NodeResult {
@@ -140,7 +140,7 @@ pub(crate) async fn replace(
     // With the old mark in it, so that the pod of an earlier attempt is not taken for the new one.
     let mark = mark_of(&new.clone().with_mark(old.mark()).to_string());
     write(node, component, new, &mark);
-    let deadline = node.deadline(PATIENCE_S);
+    let deadline = node.deadline(TIMEOUT_S);
     if runs_before(node, component, &mark, deadline).await? {
         node.remove(&kept);
         return node.send_changes().await;
@@ -164,7 +164,7 @@ fn reversion(component: Component) -> [FileChange; 2] {
     ]
 }
 
-async fn revert(node: &mut Node<'_>, component: Component) -> NodeResult {
+async fn revert(node: &mut NodeSession<'_>, component: Component) -> NodeResult {
     for change in reversion(component) {
         node.change(change);
     }
@@ -172,7 +172,7 @@ async fn revert(node: &mut Node<'_>, component: Component) -> NodeResult {
 }
 
 /// Takes an interrupted replacement back, so that an API server that does not start cannot prevent its repair.
-pub(crate) async fn revert_interrupted(node: &mut Node<'_>) -> NodeResult {
+pub(crate) async fn revert_interrupted(node: &mut NodeSession<'_>) -> NodeResult {
     for component in Component::KUBERNETES {
         if !node.files().exists(&component.path_in(paths::PODS_BEFORE)) {
             continue;

@@ -2,10 +2,10 @@
 
 use crate::api;
 use crate::kubeconfig::Kubeconfig;
-use crate::node::{Finished, Node, NodeResult};
+use crate::node::{Finished, NodeResult, NodeSession};
 use crate::paths;
 use crate::static_pod::Component;
-use crate::step::{ApiRequest, ApiRoute, NodeStep};
+use crate::step::{ApiRoute, ClusterRequest, NodeStep};
 use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
@@ -19,7 +19,7 @@ const NOTICED: Span = Span::from_secs(1);
 const RESTART_DUE: &str = "quorate.dev/restart";
 
 /// The proxy's name for the API server on this node; none if that is its only one.
-fn own_server(node: &Node<'_>) -> Option<String> {
+fn own_server(node: &NodeSession<'_>) -> Option<String> {
     let pod = node.pod(Component::ApiServer).ok()?;
     let own = format!("{}:6443", pod.flag("advertise-address")?);
     let (mut is_api, mut servers) = (false, Vec::new());
@@ -37,7 +37,7 @@ fn own_server(node: &Node<'_>) -> Option<String> {
 /// Keeps clients away from the API server on this node. While its etcd restarts, that server lets all requests wait:
 /// also those of the kubelet, which has to start etcd, and of kubeadm, which waits for the kubelet. If no other
 /// server answers, it stays in use.
-pub(crate) async fn set_aside(node: &mut Node<'_>) -> NodeResult {
+pub(crate) async fn set_aside(node: &mut NodeSession<'_>) -> NodeResult {
     let Some(server) = own_server(node) else {
         return Ok(());
     };
@@ -63,7 +63,7 @@ pub(crate) async fn set_aside(node: &mut Node<'_>) -> NodeResult {
 }
 
 /// Lets them come back. Returns whether the proxy finds the server healthy, or has no say.
-pub(crate) async fn take_back(node: &mut Node<'_>) -> NodeResult<bool> {
+pub(crate) async fn take_back(node: &mut NodeSession<'_>) -> NodeResult<bool> {
     let Some(server) = own_server(node) else {
         return Ok(true);
     };
@@ -77,7 +77,7 @@ pub(crate) async fn take_back(node: &mut Node<'_>) -> NodeResult<bool> {
 }
 
 /// Waits until the proxy uses the node's own API server, so that the kubelet is never newer than its API server.
-pub(crate) async fn use_own_server(node: &mut Node<'_>) -> NodeResult {
+pub(crate) async fn use_own_server(node: &mut NodeSession<'_>) -> NodeResult {
     let deadline = node.deadline(20);
     while !take_back(node).await? {
         let why = "this machine's proxy does not use the local API server";
@@ -88,7 +88,7 @@ pub(crate) async fn use_own_server(node: &mut Node<'_>) -> NodeResult {
 
 /// Ends a procedure that may have set the API server aside. After a step without an answer kubeadm may still be
 /// working, so the failsafe takes it back.
-pub(crate) async fn finish(mut node: Node<'_>, result: NodeResult) -> NodeResult<Finished> {
+pub(crate) async fn finish(mut node: NodeSession<'_>, result: NodeResult) -> NodeResult<Finished> {
     if result.is_err() && !node.is_cut_off() {
         // The first error says more.
         drop(take_back(&mut node).await);
@@ -98,7 +98,7 @@ pub(crate) async fn finish(mut node: Node<'_>, result: NodeResult) -> NodeResult
 }
 
 /// Lets kube-proxy use the proxy of each node, and restarts its pods if it has not. Some clusters have no kube-proxy.
-pub(crate) async fn lead_kube_proxy_through(node: &mut Node<'_>) -> NodeResult {
+pub(crate) async fn lead_kube_proxy_through(node: &mut NodeSession<'_>) -> NodeResult {
     const FILE: &str = "kubeconfig.conf";
     let object = api::system_map("kube-proxy");
     let Some(map) = api::config_map(node, object.clone()).await? else {
@@ -113,7 +113,7 @@ pub(crate) async fn lead_kube_proxy_through(node: &mut Node<'_>) -> NodeResult {
     } else if map.metadata.annotation(RESTART_DUE).is_empty() {
         return Ok(());
     }
-    let restart = NodeStep::Api(ApiRoute::Local, ApiRequest::RestartKubeProxy);
+    let restart = NodeStep::Api(ApiRoute::Local, ClusterRequest::RestartKubeProxy);
     node.require(restart, "restart kube-proxy").await?;
     let done = json!({"metadata": due(Value::Null)});
     api::patch(node, ApiRoute::Local, object, done).await

@@ -3,7 +3,7 @@
 //! The machine notes in which boot it has begun, so that it reboots once, however often this is repeated.
 
 use crate::files::FileChange;
-use crate::node::{Finished, Node, NodeResult};
+use crate::node::{Finished, NodeResult, NodeSession};
 use crate::paths::{self, REBOOTING};
 use crate::step::{NodeStep, SystemStep};
 use quorate_model::call::ErrorClass;
@@ -34,7 +34,7 @@ struct SystemFacts {
     lacks_updates: bool,
 }
 
-async fn look(node: &mut Node<'_>) -> NodeResult<SystemFacts> {
+async fn look(node: &mut NodeSession<'_>) -> NodeResult<SystemFacts> {
     let look = NodeStep::System(SystemStep::Look);
     let line = node.require(look, "read the state of the system").await?;
     let [boot, packages, asks, updates] = line.split_whitespace().collect::<Vec<_>>()[..] else {
@@ -49,7 +49,7 @@ async fn look(node: &mut Node<'_>) -> NodeResult<SystemFacts> {
     })
 }
 
-fn stage(node: &Node<'_>, facts: &SystemFacts) -> MaintenanceStage {
+fn stage(node: &NodeSession<'_>, facts: &SystemFacts) -> MaintenanceStage {
     match node.files().mark(REBOOTING).split(' ').next() {
         Some(boot) if boot == facts.boot => MaintenanceStage::Begun,
         _ if node.files().exists(REBOOTING) => {
@@ -61,7 +61,7 @@ fn stage(node: &Node<'_>, facts: &SystemFacts) -> MaintenanceStage {
     }
 }
 
-async fn read_mark(node: &mut Node<'_>, lock: Option<&str>) -> NodeResult {
+async fn read_mark(node: &mut NodeSession<'_>, lock: Option<&str>) -> NodeResult {
     let lock = lock.map(str::to_owned);
     node.read(lock, vec![REBOOTING.to_owned()], Vec::new())
         .await
@@ -71,7 +71,9 @@ async fn read_mark(node: &mut Node<'_>, lock: Option<&str>) -> NodeResult {
 ///
 /// # Errors
 /// Those of the driver.
-pub async fn maintenance_stage(mut node: Node<'_>) -> NodeResult<Finished<MaintenanceStage>> {
+pub async fn maintenance_stage(
+    mut node: NodeSession<'_>,
+) -> NodeResult<Finished<MaintenanceStage>> {
     node.begin_without_facts("read the state of its maintenance");
     read_mark(&mut node, None).await?;
     let facts = look(&mut node).await?;
@@ -84,7 +86,7 @@ pub async fn maintenance_stage(mut node: Node<'_>) -> NodeResult<Finished<Mainte
 /// # Errors
 /// `Busy`: another program has the packages. Others are those of the driver.
 pub async fn begin_maintenance(
-    mut node: Node<'_>,
+    mut node: NodeSession<'_>,
     installs: bool,
 ) -> NodeResult<Finished<MaintenanceStage>> {
     node.begin_without_facts("update and reboot the machine");
@@ -123,7 +125,7 @@ pub async fn begin_maintenance(
 ///
 /// # Errors
 /// Those of the driver.
-pub async fn end_maintenance(mut node: Node<'_>) -> NodeResult<Finished> {
+pub async fn end_maintenance(mut node: NodeSession<'_>) -> NodeResult<Finished> {
     node.begin_without_facts("end the maintenance");
     node.change(FileChange::Remove(REBOOTING.to_owned()));
     node.finish(()).await

@@ -5,10 +5,10 @@ mod plan;
 pub use plan::{EtcdRestoreSource, RestoreStep, restore_plan};
 
 use crate::files::FileChange;
-use crate::node::{Finished, Node, NodeResult, first_lines};
+use crate::node::{Finished, NodeResult, NodeSession, first_lines};
 use crate::paths;
 use crate::static_pod::Component;
-use crate::step::{EtcdStep, NodeAnswer, NodeStep};
+use crate::step::{EtcdStep, NodeResponse, NodeStep};
 use quorate_manifest::time::Time;
 use quorate_model::call::ErrorClass;
 use serde::Deserialize;
@@ -81,7 +81,7 @@ const STARTED: &str = "started";
 const PODS: [Component; 2] = [Component::ApiServer, Component::Etcd];
 
 struct Restoration<'a, 'b> {
-    node: Node<'a>,
+    node: NodeSession<'a>,
     paths: &'b EtcdPaths,
 }
 
@@ -90,7 +90,7 @@ struct Restoration<'a, 'b> {
 /// # Errors
 /// `Busy`: etcd has not stopped yet. `Invalid`: the snapshot is damaged, or there are no data.
 pub async fn restore(
-    node: Node<'_>,
+    node: NodeSession<'_>,
     paths: &EtcdPaths,
     action: &RestoreAction,
     peer: &str,
@@ -129,7 +129,7 @@ pub struct StoppedMember {
 /// # Errors
 /// Those of the driver.
 pub async fn survey(
-    node: Node<'_>,
+    node: NodeSession<'_>,
     paths: &EtcdPaths,
 ) -> NodeResult<Finished<Option<StoppedMember>>> {
     let mut here = Restoration::begin(node, paths, "read the etcd data").await?;
@@ -152,7 +152,7 @@ pub async fn survey(
 
 impl<'a, 'b> Restoration<'a, 'b> {
     async fn begin(
-        mut node: Node<'a>,
+        mut node: NodeSession<'a>,
         paths: &'b EtcdPaths,
         title: &'static str,
     ) -> NodeResult<Self> {
@@ -198,7 +198,7 @@ impl<'a, 'b> Restoration<'a, 'b> {
         Ok(())
     }
 
-    async fn tool(&mut self, arguments: &[&str]) -> NodeResult<NodeAnswer> {
+    async fn tool(&mut self, arguments: &[&str]) -> NodeResult<NodeResponse> {
         let pods = [&self.paths.manifests, &self.paths.keep].map(|it| Component::Etcd.path_in(it));
         let pod = pods.iter().find_map(|path| self.node.pod_at(path).ok());
         let step = EtcdStep::Tool {

@@ -3,7 +3,7 @@
 use crate::api::{self, KeptConfig};
 use crate::config::{NodeRegistration, ServerFile};
 use crate::files::FileChange;
-use crate::node::{Node, NodeResult, NodeRole};
+use crate::node::{NodeResult, NodeRole, NodeSession};
 use crate::static_pod::Component;
 use crate::step::KubeadmCommand;
 use crate::{encryption, kubeadm, kubelet, paths, pods, proxy};
@@ -16,7 +16,7 @@ const CLUSTER_MARK: &str = "quorate.dev/settings";
 const CHANGING: &str = "changing";
 
 /// The manifest's settings for a role, one a line.
-fn wanted(node: &Node<'_>, role: NodeRole) -> String {
+fn wanted(node: &NodeSession<'_>, role: NodeRole) -> String {
     let config = node.config();
     let settings = match role {
         NodeRole::ControlPlane => NodeSettings::of_control_plane(config.settings()),
@@ -26,7 +26,7 @@ fn wanted(node: &Node<'_>, role: NodeRole) -> String {
 }
 
 /// The mark of the manifest's settings; empty if it has none.
-fn wanted_mark(node: &Node<'_>) -> String {
+fn wanted_mark(node: &NodeSession<'_>) -> String {
     let all = wanted(node, NodeRole::ControlPlane);
     if all.is_empty() {
         all
@@ -36,23 +36,23 @@ fn wanted_mark(node: &Node<'_>) -> String {
 }
 
 /// Whether the manifest has settings.
-pub(crate) fn are_any(node: &Node<'_>) -> bool {
+pub(crate) fn are_any(node: &NodeSession<'_>) -> bool {
     !wanted_mark(node).is_empty()
 }
 
 /// Whether the cluster has the manifest's settings, so that a node which joins gets them.
-pub(crate) fn cluster_has_them(node: &Node<'_>, kept: &KeptConfig) -> bool {
+pub(crate) fn cluster_has_them(node: &NodeSession<'_>, kept: &KeptConfig) -> bool {
     kept.metadata.annotation(CLUSTER_MARK) == wanted_mark(node)
 }
 
 /// Notes that it has them.
-pub(crate) async fn mark_cluster(node: &mut Node<'_>) -> NodeResult {
+pub(crate) async fn mark_cluster(node: &mut NodeSession<'_>) -> NodeResult {
     let mark = wanted_mark(node);
     api::annotate_cluster(node, CLUSTER_MARK, &mark).await
 }
 
 /// Notes that the node has them.
-pub(crate) fn store(node: &mut Node<'_>, role: NodeRole) {
+pub(crate) fn store(node: &mut NodeSession<'_>, role: NodeRole) {
     let settings = wanted(node, role);
     node.write(paths::SETTINGS, format!("{}\n", settings.trim_end()));
     node.remove(paths::SETTINGS_CHANGING);
@@ -60,7 +60,7 @@ pub(crate) fn store(node: &mut Node<'_>, role: NodeRole) {
 
 /// Begins a change if the node's settings differ, or are unknown. Until its end the machine reports that it differs
 /// from every spec, also from the old one.
-fn begin(node: &mut Node<'_>, role: NodeRole) -> bool {
+fn begin(node: &mut NodeSession<'_>, role: NodeRole) -> bool {
     let is_same = node.files().mark(paths::SETTINGS) == wanted(node, role).trim_end();
     if is_same && !node.files().exists(paths::SETTINGS_CHANGING) {
         return false;
@@ -72,7 +72,7 @@ fn begin(node: &mut Node<'_>, role: NodeRole) -> bool {
     true
 }
 
-pub(crate) async fn update_worker(node: &mut Node<'_>) -> NodeResult {
+pub(crate) async fn update_worker(node: &mut NodeSession<'_>) -> NodeResult {
     if begin(node, NodeRole::Worker) {
         kubelet::update_settings(node).await?;
         store(node, NodeRole::Worker);
@@ -81,8 +81,8 @@ pub(crate) async fn update_worker(node: &mut Node<'_>) -> NodeResult {
 }
 
 pub(crate) async fn update_control_plane(
-    node: &mut Node<'_>,
-    place: &NodeRegistration<'_>,
+    node: &mut NodeSession<'_>,
+    registration: &NodeRegistration<'_>,
 ) -> NodeResult {
     let of_kube_proxy = |all: &str| -> Vec<String> {
         let lines = all.lines().filter(|line| line.starts_with("kubeProxy."));
@@ -95,12 +95,18 @@ pub(crate) async fn update_control_plane(
         return Ok(());
     }
     let values = kubeadm::current_values(node).await?;
-    let config = node.config().init(place, &values);
+    let config = node.config().init(registration, &values);
     replace_pods(node, &config).await?;
     let kept = api::kept_config(node).await?;
     if !cluster_has_them(node, &kept) {
         let is_unknown = kept.metadata.annotation(CLUSTER_MARK) == CHANGING;
-        upload(node, place, &config, changes_kube_proxy || is_unknown).await?;
+        upload(
+            node,
+            registration,
+            &config,
+            changes_kube_proxy || is_unknown,
+        )
+        .await?;
     }
     kubelet::update_settings(node).await?;
     store(node, NodeRole::ControlPlane);
@@ -108,7 +114,7 @@ pub(crate) async fn update_control_plane(
 }
 
 /// Lets kubeadm make the static pods anew, and replaces those that differ, one after the other.
-async fn replace_pods(node: &mut Node<'_>, config: &str) -> NodeResult {
+async fn replace_pods(node: &mut NodeSession<'_>, config: &str) -> NodeResult {
     let folder = paths::RENDERED_PODS;
     node.change(FileChange::Remove(folder.to_owned()));
     node.change(FileChange::MakeFolder(folder.to_owned()));
@@ -129,15 +135,15 @@ async fn replace_pods(node: &mut Node<'_>, config: &str) -> NodeResult {
 
 /// Stores the settings of all nodes in the cluster.
 async fn upload(
-    node: &mut Node<'_>,
-    place: &NodeRegistration<'_>,
+    node: &mut NodeSession<'_>,
+    registration: &NodeRegistration<'_>,
     config: &str,
     changes_kube_proxy: bool,
 ) -> NodeResult {
     // Else the old mark would stand beside new settings, and a return to the old manifest would change nothing.
     api::annotate_cluster(node, CLUSTER_MARK, CHANGING).await?;
-    kubeadm::upload_config(node, Some(place)).await?;
-    let phase = |node: &Node<'_>, command| {
+    kubeadm::upload_config(node, Some(registration)).await?;
+    let phase = |node: &NodeSession<'_>, command| {
         let run = kubeadm::command(node, command).with_config(config.to_owned());
         run.at(node, api::LOCAL_URL)
     };
@@ -155,7 +161,10 @@ async fn upload(
 
 /// Writes files that the API server reads. One that needs a new key is made only once, because what is encrypted with
 /// a lost key is lost, too.
-pub(crate) async fn write_server_files(node: &mut Node<'_>, files: &[ServerFile]) -> NodeResult {
+pub(crate) async fn write_server_files(
+    node: &mut NodeSession<'_>,
+    files: &[ServerFile],
+) -> NodeResult {
     for file in files {
         let is_final = has_hash(&file.name) || encryption::needs_key(&file.text);
         if !(is_final && node.files().exists(&file.path())) {
@@ -174,7 +183,7 @@ fn has_hash(name: &str) -> bool {
 }
 
 /// Removes such files if the API server no longer reads them.
-pub(crate) fn remove_unused_files(node: &mut Node<'_>) {
+pub(crate) fn remove_unused_files(node: &mut NodeSession<'_>) {
     let files = node.files();
     let pod = files.mark(&Component::ApiServer.path());
     let all = files

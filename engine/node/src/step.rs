@@ -15,12 +15,13 @@ pub type Pending<'a, T = ()> = Pin<Box<dyn Future<Output = Result<T, ApiError>> 
 pub trait NodeDriver: Send {
     /// Carries out a step. `title` says what the procedure does, for messages. After an error nobody knows how
     /// much of the step was done, and the procedure ends. A command that fails is no such error.
-    fn step<'a>(&'a mut self, title: &'static str, step: &'a NodeStep) -> Pending<'a, NodeAnswer>;
+    fn step<'a>(&'a mut self, title: &'static str, step: &'a NodeStep)
+    -> Pending<'a, NodeResponse>;
 }
 
 /// What a step has found.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct NodeAnswer {
+pub struct NodeResponse {
     /// Its end, since the Unix epoch.
     pub at: Time,
     /// Whether its command has failed.
@@ -53,7 +54,7 @@ pub enum NodeStep {
     /// Runs kubeadm.
     Kubeadm(KubeadmRun),
     /// Sends a request to Kubernetes.
-    Api(ApiRoute, ApiRequest),
+    Api(ApiRoute, ClusterRequest),
     /// Fails unless a static pod passes kubeadm's probe, at its default port.
     Probe(Component),
     /// Fails unless the kubelet says at its default port that it is healthy.
@@ -234,7 +235,7 @@ pub enum ApiRoute {
 
 /// An object of Kubernetes.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ApiObject {
+pub struct ClusterObject {
     /// Its resource: `configmaps`.
     pub resource: String,
     /// Its namespace, if it has one.
@@ -243,7 +244,7 @@ pub struct ApiObject {
     pub name: String,
 }
 
-impl ApiObject {
+impl ClusterObject {
     /// One in a namespace.
     #[must_use]
     pub fn new(resource: &str, namespace: &str, name: &str) -> Self {
@@ -266,15 +267,15 @@ impl ApiObject {
 
 /// A request to Kubernetes. One for an object that is missing fails, with `(NotFound)` in its errors.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ApiRequest {
+pub enum ClusterRequest {
     /// Prints `ok` if the API server is ready.
     IsReady,
     /// Prints an object of the core group as JSON.
-    Get(ApiObject),
+    Get(ClusterObject),
     /// Changes an object by a JSON merge patch.
-    Patch(ApiObject, Value),
+    Patch(ClusterObject, Value),
     /// Deletes an object of the core group.
-    Delete(ApiObject),
+    Delete(ClusterObject),
     /// Waits up to three seconds until this node is ready. Polling would use half a processor.
     AwaitReady(String),
     /// Restarts the pods of kube-proxy, node by node.

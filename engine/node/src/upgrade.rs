@@ -3,9 +3,9 @@
 use crate::api::{self, KeptConfig};
 use crate::config::NodeRegistration;
 use crate::files::FileChange;
-use crate::node::{Node, NodeResult};
+use crate::node::{NodeResult, NodeSession};
 use crate::static_pod::{Component, image_tag};
-use crate::step::{ApiRequest, ApiRoute, KubeadmCommand, NodeStep};
+use crate::step::{ApiRoute, ClusterRequest, KubeadmCommand, NodeStep};
 use crate::{kubeadm, kubelet, paths, proxy};
 use quorate_model::call::ErrorClass;
 
@@ -16,8 +16,8 @@ const SAFE_ETCD_3_5: u32 = 24;
 
 /// Does nothing if they have it.
 pub(crate) async fn upgrade(
-    node: &mut Node<'_>,
-    place: &NodeRegistration<'_>,
+    node: &mut NodeSession<'_>,
+    registration: &NodeRegistration<'_>,
     kept: &KeptConfig,
 ) -> NodeResult {
     let release = node.release();
@@ -28,10 +28,10 @@ pub(crate) async fn upgrade(
     // `upgrade apply` changes the version in the cluster before it is done, and `upgrade node` would not do the rest.
     let command =
         if kept.kubernetes_version != release || node.files().mark(paths::UPGRADING) == "apply" {
-            check_etcd(node, place, &kept.kubernetes_version).await?;
+            check_etcd(node, registration, &kept.kubernetes_version).await?;
             // kubeadm makes the new pods from its configuration in the cluster. So that needs the current settings, in an
             // API version that the new release reads.
-            kubeadm::upload_config(node, Some(place)).await?;
+            kubeadm::upload_config(node, Some(registration)).await?;
             node.write(paths::UPGRADING, "apply\n");
             KubeadmCommand::UpgradeCluster
         } else if has_old_pod || node.files().exists(paths::UPGRADING) {
@@ -45,7 +45,7 @@ pub(crate) async fn upgrade(
     let upgrade = kubeadm::command(node, command).at(node, &api::proxy_url())?;
     let done = FileChange::Remove(paths::UPGRADING.to_owned());
     upgrade.then([done]).run(node).await?;
-    api::await_answer(node, 120, " after the upgrade").await
+    api::await_response(node, 120, " after the upgrade").await
 }
 
 /// Minor and patch version of an image of etcd 3.
@@ -58,11 +58,15 @@ fn etcd_version(image: &str) -> Option<(u32, u32)> {
 }
 
 /// Refuses an upgrade to etcd 3.6 that would stop the cluster.
-async fn check_etcd(node: &mut Node<'_>, place: &NodeRegistration<'_>, from: &str) -> NodeResult {
+async fn check_etcd(
+    node: &mut NodeSession<'_>,
+    registration: &NodeRegistration<'_>,
+    from: &str,
+) -> NodeResult {
     let release = node.release();
     let config = node
         .config()
-        .init(place, &kubeadm::local_values(node, &release)?);
+        .init(registration, &kubeadm::local_values(node, &release)?);
     let list = kubeadm::command(node, KubeadmCommand::ListImages).with_config(config);
     let images = list.attempt(node).await?.output;
     let next = images.lines().find(|image| image.contains("/etcd:"));
@@ -72,7 +76,7 @@ async fn check_etcd(node: &mut Node<'_>, place: &NodeRegistration<'_>, from: &st
     {
         return Ok(());
     }
-    let list = NodeStep::Api(ApiRoute::Local, ApiRequest::ListEtcdImages);
+    let list = NodeStep::Api(ApiRoute::Local, ClusterRequest::ListEtcdImages);
     let answer = node.step(list).await?;
     if answer.has_failed || answer.output.trim().is_empty() {
         let why = "cannot read the versions of etcd in the cluster";

@@ -1,7 +1,7 @@
 //! Updates a worker to the manifest.
 
 use crate::files::FileChange;
-use crate::node::{Finished, Node, NodeResult, Turn};
+use crate::node::{Finished, NodeResult, NodeSession, Turn};
 use crate::static_pod::Component;
 use crate::step::KubeadmCommand;
 use crate::{kubeadm, kubelet, paths, settings};
@@ -16,8 +16,8 @@ use quorate_placement::label::{REGION, ZONE};
 /// `Invalid`: the kubelet does not start with the settings, and has its old ones again. `Busy`: the release is not
 /// installed yet.
 pub async fn update_worker(
-    mut node: Node<'_>,
-    place: Option<(String, String)>,
+    mut node: NodeSession<'_>,
+    registration: Option<(String, String)>,
 ) -> NodeResult<Finished> {
     node.begin("update the worker", Turn::Alone).await?;
     kubeadm::check_programs(&mut node).await?;
@@ -31,7 +31,7 @@ pub async fn update_worker(
             let upgrade = kubeadm::command(&node, KubeadmCommand::UpgradeNode);
             upgrade.run(&mut node).await?;
         }
-        if let Some((region, zone)) = place {
+        if let Some((region, zone)) = registration {
             // At each start, a kubelet sets these two labels to the values with which it has joined.
             kubelet::change_arguments(&mut node, |it| Some(with_place(it, &region, &zone)));
         }
@@ -50,7 +50,7 @@ pub fn region_and_zone(metadata: &NodeMetadata) -> Option<(String, String)> {
 }
 
 /// kubeadm does not make the folder of static pods on workers. Without it the kubelet logs an error every second.
-pub(crate) fn make_pod_folder(node: &mut Node<'_>) {
+pub(crate) fn make_pod_folder(node: &mut NodeSession<'_>) {
     if !node.files().exists(paths::MANIFESTS) {
         node.change(FileChange::MakeFolder(paths::MANIFESTS.to_owned()));
     }

@@ -3,9 +3,9 @@
 mod old_pods;
 
 use crate::api::{self, ConfigMap};
-use crate::node::{Finished, Node, NodeResult, Turn};
+use crate::node::{Finished, NodeResult, NodeSession, Turn};
 use crate::pem;
-use crate::step::{ApiObject, ApiRequest, ApiRoute, NodeStep};
+use crate::step::{ApiRoute, ClusterObject, ClusterRequest, NodeStep};
 use old_pods::{OldPods, WORKLOADS};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::ErrorClass;
@@ -16,7 +16,7 @@ use serde_json::json;
 const PROGRESS: &str = "quorate.dev/pods";
 
 /// How long one call waits for pods, in seconds. The next one continues.
-const PATIENCE_S: u64 = 240;
+const TIMEOUT_S: u64 = 240;
 
 /// Workloads restart as their own settings say. Those that cannot, and the pods of operators, are given up after this time.
 const LONGEST: Span = Span::from_secs(900);
@@ -28,13 +28,13 @@ const POLL: Span = Span::from_secs(5);
 /// # Errors
 /// `Busy`: pods still restart, or would not get the authority yet.
 pub async fn restart_workloads(
-    mut node: Node<'_>,
+    mut node: NodeSession<'_>,
     authority: &str,
     mark: &str,
 ) -> NodeResult<Finished> {
     node.begin_on_control_plane("restart all workloads", Turn::Shared)
         .await?;
-    let deadline = node.deadline(PATIENCE_S);
+    let deadline = node.deadline(TIMEOUT_S);
     let kept = api::kept_config(&mut node).await?;
     let progress = kept.metadata.annotation(PROGRESS).split_once('-');
     let progress = progress.filter(|(known, _)| *known == mark).map(|it| it.1);
@@ -57,7 +57,11 @@ pub async fn restart_workloads(
         if finished.is_none() {
             restart_unmarked(&mut node, mark).await?;
         }
-        let old = OldPods::of(&list(&mut node, ApiRequest::ListPods).await?, mark, since);
+        let old = OldPods::of(
+            &list(&mut node, ClusterRequest::ListPods).await?,
+            mark,
+            since,
+        );
         let awaited = old
             .awaited()
             .filter(|_| finished.is_none() && node.now() <= end);
@@ -78,7 +82,7 @@ pub async fn restart_workloads(
 }
 
 /// Waits until the controller manager gives the authority to pods.
-async fn await_published(node: &mut Node<'_>, authority: &str) -> NodeResult {
+async fn await_published(node: &mut NodeSession<'_>, authority: &str) -> NodeResult {
     let (wanted, deadline) = (pem::certificates(authority), node.deadline(60));
     loop {
         let map = api::get::<ConfigMap>(node, ApiRoute::Local, api::system_map("kube-root-ca.crt"));
@@ -97,14 +101,14 @@ async fn await_published(node: &mut Node<'_>, authority: &str) -> NodeResult {
     }
 }
 
-async fn list(node: &mut Node<'_>, request: ApiRequest) -> NodeResult<String> {
+async fn list(node: &mut NodeSession<'_>, request: ClusterRequest) -> NodeResult<String> {
     let list = NodeStep::Api(ApiRoute::Local, request);
     node.require(list, "read the cluster's workloads").await
 }
 
 /// Marks the pod templates of all workloads that lack the mark, which restarts their pods.
-async fn restart_unmarked(node: &mut Node<'_>, mark: &str) -> NodeResult {
-    for line in list(node, ApiRequest::ListWorkloads).await?.lines() {
+async fn restart_unmarked(node: &mut NodeSession<'_>, mark: &str) -> NodeResult {
+    for line in list(node, ClusterRequest::ListWorkloads).await?.lines() {
         let (kind, namespace, name) = match line.split(' ').collect::<Vec<_>>()[..] {
             [kind, namespace, name, has] if WORKLOADS.contains(&kind) && has != mark => {
                 (kind, namespace, name)
@@ -113,7 +117,7 @@ async fn restart_unmarked(node: &mut Node<'_>, mark: &str) -> NodeResult {
         };
         let metadata = json!({"annotations": {"quorate.dev/authorities": mark}});
         let change = json!({"spec": {"template": {"metadata": metadata}}});
-        let request = ApiRequest::Patch(ApiObject::new(kind, namespace, name), change);
+        let request = ClusterRequest::Patch(ClusterObject::new(kind, namespace, name), change);
         let patched = node.step(NodeStep::Api(ApiRoute::Local, request)).await?;
         if patched.has_failed {
             node.note(format!(

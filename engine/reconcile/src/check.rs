@@ -5,8 +5,8 @@
 //! step that takes a machine away. A problem is a bug of ours or
 //! a change since the observation. Either way the plan is not carried out.
 
-mod authorities;
-mod copies;
+mod ca_rotation;
+mod data;
 mod membership;
 mod reboots;
 mod renewals;

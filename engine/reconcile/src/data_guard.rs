@@ -1,6 +1,6 @@
 //! The guard for copies of data: may this machine be drained, rebooted or destroyed now?
 //!
-//! One pure rule, [`Copies::allow`]. The planner and the check apply it to the states along a plan,
+//! One pure rule, [`DataGuard::allow`]. The planner and the check apply it to the states along a plan,
 //! and the executor to a new observation before each such step. It knows neither Longhorn nor Ceph,
 //! only volumes with copies ([`DataView`]), and does not know why a step exists.
 
@@ -13,11 +13,11 @@ mod tolerance;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub use refusal::{CopyRefusal, describe_volume};
+pub use refusal::{DataRefusal, describe_volume};
 pub use rules::Accepted;
 pub use tolerance::DataTolerance;
 
-use quorate_model::call::{ClusterView, CopyState, DataView, VolumeSystem, VolumeView};
+use quorate_model::call::{ClusterView, DataView, VolumeReplicaState, VolumeSystem, VolumeView};
 use quorate_model::observation::Observation;
 use quorate_model::resource::ResourceId;
 use serde::{Deserialize, Serialize};
@@ -56,7 +56,7 @@ enum Service {
 
 /// The copies of a cluster's data at one moment: as observed, or as steps of a plan will leave them.
 #[derive(Debug, Clone)]
-pub struct Copies<'a> {
+pub struct DataGuard<'a> {
     data: &'a DataView,
     /// The volumes with a copy on each machine, as indices.
     volumes_on: BTreeMap<&'a ResourceId, Vec<usize>>,
@@ -68,7 +68,7 @@ pub struct Copies<'a> {
     replaced: BTreeSet<ResourceId>,
 }
 
-impl<'a> Copies<'a> {
+impl<'a> DataGuard<'a> {
     /// The copies as the cluster shows them.
     #[must_use]
     pub fn of(cluster: &'a ClusterView) -> Self {
@@ -134,7 +134,7 @@ impl<'a> Copies<'a> {
         let concerns = |volume: &VolumeView| {
             disruption != Disruption::Interrupt || volume.system != VolumeSystem::Local
         };
-        self.may_hide_copies(machine)
+        self.may_hide_replicas(machine)
             || self.volumes_on(machine).any(concerns)
             || self.databases_on(machine).next().is_some()
     }
@@ -162,7 +162,7 @@ impl<'a> Copies<'a> {
                 let movable = movable.filter(|(_, volume)| volume.system != VolumeSystem::Local);
                 let made: Vec<_> = movable
                     .map(|(index, volume)| {
-                        let good = self.count(index, Some(machine), CopyState::Good);
+                        let good = self.count(index, Some(machine), VolumeReplicaState::Good);
                         let source = self.has_source(index, machine);
                         (
                             index,
@@ -198,13 +198,13 @@ impl<'a> Copies<'a> {
     }
 
     /// Whether the storage could not be read, and may have anything on this machine.
-    fn may_hide_copies(&self, machine: &ResourceId) -> bool {
+    fn may_hide_replicas(&self, machine: &ResourceId) -> bool {
         self.data.unread.is_some() && self.data.node(machine).is_some()
     }
 
     fn indexed_on(&self, machine: &ResourceId) -> impl Iterator<Item = (usize, &'a VolumeView)> {
-        let has_copies = self.service(machine) != Service::Emptied;
-        let indices = self.volumes_on.get(machine).filter(|_| has_copies);
+        let has_volume_replicas = self.service(machine) != Service::Emptied;
+        let indices = self.volumes_on.get(machine).filter(|_| has_volume_replicas);
         let volumes = &self.data.volumes;
         let indices = indices.into_iter().flatten();
         indices.map(move |index| (*index, &volumes[*index]))
@@ -214,10 +214,10 @@ impl<'a> Copies<'a> {
     fn serves(&self, volume: &VolumeView, machine: &ResourceId) -> bool {
         let mut own = volume.copies.iter().filter(|copy| copy.machine == *machine);
         own.any(|copy| match (self.service(machine), copy.state) {
-            (Service::Up, CopyState::Good | CopyState::Unknown)
-            | (Service::Drained, CopyState::Good) => true,
-            (_, CopyState::Rebuilding)
-            | (Service::Drained, CopyState::Unknown)
+            (Service::Up, VolumeReplicaState::Good | VolumeReplicaState::Unknown)
+            | (Service::Drained, VolumeReplicaState::Good) => true,
+            (_, VolumeReplicaState::Rebuilding)
+            | (Service::Drained, VolumeReplicaState::Unknown)
             | (Service::Down | Service::Emptied, _) => false,
         })
     }
@@ -234,7 +234,7 @@ impl<'a> Copies<'a> {
         self.moved[index] > 0
             || copies.any(|copy| {
                 let works = matches!(self.service(&copy.machine), Service::Up | Service::Drained);
-                works && copy.state == CopyState::Good && copy.machine != *machine
+                works && copy.state == VolumeReplicaState::Good && copy.machine != *machine
             })
     }
 
@@ -242,7 +242,7 @@ impl<'a> Copies<'a> {
     ///
     /// Drained machines count only for a step on another drained one. Otherwise two of them could
     /// wait for each other for ever.
-    fn count(&self, index: usize, besides: Option<&ResourceId>, state: CopyState) -> u32 {
+    fn count(&self, index: usize, besides: Option<&ResourceId>, state: VolumeReplicaState) -> u32 {
         let drained_count = besides.is_some_and(|own| self.service(own) == Service::Drained);
         let copies = self.data.volumes[index].copies.iter();
         let counted = copies.filter(|copy| {
@@ -253,7 +253,7 @@ impl<'a> Copies<'a> {
             };
             works && copy.state == state && Some(&copy.machine) != besides
         });
-        let moved = self.moved[index] * u32::from(state == CopyState::Good);
+        let moved = self.moved[index] * u32::from(state == VolumeReplicaState::Good);
         counted.count() as u32 + moved
     }
 }

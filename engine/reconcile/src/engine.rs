@@ -11,7 +11,7 @@
 //! answer). `adopt`, `forget` and `unreachable_providers`
 //! answer commands about the last observation, and `preview` plans for one from elsewhere.
 //! `fixed_settings` names what no plan can change, and `first_filters` what a service must not
-//! close. `withhold` has the guards against slips of people: `mismatch` (another account or state),
+//! close. `safeguards` has the guards against slips of people: `mismatch` (another account or state),
 //! `removals` (what a manifest takes away), `settling` (a file that is being written) and `accepted` (the manifest
 //! of a standby).
 
@@ -20,7 +20,7 @@ mod adopt;
 mod candidate;
 mod decide;
 mod earlier;
-mod first_filters;
+mod first_firewalls;
 mod fixed_settings;
 mod forget;
 mod journal_updates;
@@ -31,13 +31,13 @@ mod preview;
 mod removals;
 mod resolve;
 mod rounds;
+mod safeguards;
 mod scale;
 mod settling;
-mod silence;
 mod surge;
 mod task;
+mod unreachable_machines;
 mod unreachable_providers;
-mod withhold;
 
 pub use accepted::{Acceptance, RecordedRun, last_accepted};
 pub use earlier::earlier_states;
@@ -66,9 +66,9 @@ use quorate_model::observation::Observation;
 use quorate_model::resource::ResourceId;
 use resolve::ResolvedCluster;
 use scale::Scaling;
-use silence::SilentMachines;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use unreachable_machines::UnreachableMachines;
 
 /// Makes a cluster as desired, and keeps it so.
 #[derive(Debug, Clone)]
@@ -77,7 +77,7 @@ pub struct Engine {
     journal: JournalState,
     phase: EnginePhase,
     next_call: CallId,
-    silent: SilentMachines,
+    silent: UnreachableMachines,
     scaling: Scaling,
     /// Consecutive rounds that left something undone.
     rounds: u32,
@@ -123,7 +123,7 @@ impl Engine {
             journal: JournalState::replay(journal),
             phase: EnginePhase::New,
             next_call: CallId(1),
-            silent: SilentMachines::default(),
+            silent: UnreachableMachines::default(),
             scaling: Scaling::default(),
             rounds: 0,
             undone: Vec::new(),

@@ -11,13 +11,13 @@
 
 mod adapter_queue;
 mod addresses;
-mod answer;
 mod confirm;
 mod data;
 mod finish;
 mod launch;
 mod limits;
 mod mesh;
+mod response;
 mod retry;
 mod schedule;
 mod stage;
@@ -260,7 +260,7 @@ impl Executor {
 
     /// Whether a step reads the cluster and asks a guard before its own call.
     fn is_guarded(&self, step: &Step) -> bool {
-        step.change.is_some() || self.guards_copies(step)
+        step.change.is_some() || self.needs_data_guard(step)
     }
 
     fn stage(&self, step: u32) -> StepStage {

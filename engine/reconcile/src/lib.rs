@@ -2,7 +2,7 @@
 
 pub mod check;
 pub mod contract;
-pub mod copies;
+pub mod data_guard;
 pub mod engine;
 pub mod exec;
 pub mod journal;

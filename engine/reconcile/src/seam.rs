@@ -164,7 +164,7 @@ pub enum Notice {
     /// The engine has observed everything, and changes nothing in this round.
     Withheld {
         /// What it waits for.
-        cause: WithheldFor,
+        cause: WaitReason,
         /// The same for people, with what they can do.
         why: String,
     },
@@ -173,7 +173,7 @@ pub enum Notice {
 /// Why an engine changes nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum WithheldFor {
+pub enum WaitReason {
     /// Machines know a state that is not this one.
     OtherState,
     /// The manifest says `paused`.

@@ -8,7 +8,7 @@ use super::view::{ManifestView, domain_name, error_or_warning, join_with_and};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{Domain, Role};
 use quorate_manifest::quorum::quorum;
-use quorate_model::domains::{DomainKind, FailureDomain, NodePlace, domains_of};
+use quorate_model::domains::{DomainKind, FailureDomain, NodeLocation, domains_of};
 use std::collections::BTreeMap;
 
 /// etcd's documentation, "FAQ": more members than seven cost write latency and buy nothing.
@@ -41,7 +41,7 @@ impl MemberDomains {
             let zones = view.nodes_by_zone(pool, pool.node_range().0).into_iter();
             for (zone, count) in zones.filter(|(_, count)| *count > 0) {
                 counts.push(count);
-                places.push(NodePlace {
+                places.push(NodeLocation {
                     name: "a node".to_owned(),
                     pool: at,
                     region: pool.region.as_deref().unwrap_or_default(),

@@ -176,7 +176,7 @@ pub(super) fn all_cases() -> Vec<RuleCase> {
         super::control_plane::tests::cases(),
         super::storage::tests::cases(),
         super::storage::ceph::tests::cases(),
-        super::storage::copies::tests::cases(),
+        super::storage::replicas::tests::cases(),
         super::storage::sizes::tests::cases(),
         super::storage::workers::tests::cases(),
         super::volumes::tests::cases(),

@@ -2,7 +2,7 @@
 //! and within the round trips that writes allow.
 
 pub(crate) mod ceph;
-pub(crate) mod copies;
+pub(crate) mod replicas;
 pub(crate) mod sizes;
 pub(crate) mod workers;
 
@@ -21,7 +21,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     if view.spec.kubernetes.is_none() {
         return; // refused as a whole
     }
-    copies::validate(view, found);
+    replicas::validate(view, found);
     if let Some(storage) = &view.spec.storage {
         places(view, storage, found);
         workers::taints(view, storage, found);
@@ -36,7 +36,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 /// Whether the volumes of a workload cannot work, or break an objective, with places for so many copies.
 fn is_too_few(view: ManifestView<'_>, storage: &Storage, workload: &Workload, places: u64) -> bool {
     let resilience = &view.spec.resilience;
-    let needed = u64::from(storage.copies_to_write());
+    let needed = u64::from(storage.replicas_to_write());
     let stops = resilience.survive.is_some() && places <= needed;
     let loses = resilience.rpo.is_some() && places <= 1;
     // A database's other pods may have their copies elsewhere.

@@ -3,7 +3,7 @@
 use crate::model::Model;
 use crate::needs::demand;
 use crate::result::BlockedDrain;
-use quorate_kubernetes::{Budget, OwnerKind, software};
+use quorate_kubernetes::{OwnerKind, PodDisruptionBudget, software};
 use quorate_rules::{BudgetStatus, DrainedPod, EvictionRefusal, PodHealth, eviction_refusal};
 use std::collections::BTreeSet;
 
@@ -69,7 +69,7 @@ fn is_evicted(model: &Model<'_>, pod: usize) -> bool {
 }
 
 /// Whether an operator takes the only pod of a budget out of it when the pod's node is cordoned.
-fn is_released(model: &Model<'_>, budget: &Budget, id: usize) -> bool {
+fn is_released(model: &Model<'_>, budget: &PodDisruptionBudget, id: usize) -> bool {
     let (pod, spec) = (&model.pods[id], model.spec(id));
     let workload = &model.workloads[pod.workload];
     let mut rows =

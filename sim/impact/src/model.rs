@@ -1,6 +1,8 @@
 //! The cluster of a dump: its pods with their workloads, on the scheduler's nodes.
 
-use quorate_kubernetes::{Controller, Kind, Name, Node, Objects, OwnerKind, Pod, PodSpec, Volume};
+use quorate_kubernetes::{
+    Controller, Kind, Name, Node, Objects, OwnerKind, PersistentVolume, Pod, PodSpec,
+};
 use quorate_manifest::time::Span;
 use quorate_placement::{self as placement, Cluster, LabelSelector, NodeId, NodeState, TemplateId};
 use std::collections::BTreeMap;
@@ -150,7 +152,10 @@ impl<'a> Model<'a> {
     }
 
     /// The claims of a pod that are bound, with their volumes.
-    pub(crate) fn volumes(&self, pod: usize) -> impl Iterator<Item = (&String, &'a Volume)> {
+    pub(crate) fn volumes(
+        &self,
+        pod: usize,
+    ) -> impl Iterator<Item = (&String, &'a PersistentVolume)> {
         let (objects, name) = (self.objects, self.pods[pod].name);
         let claims = self.spec(pod).claims.iter();
         claims.filter_map(move |claim| Some((claim, objects.volume_of(&name.sibling(claim))?)))

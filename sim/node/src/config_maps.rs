@@ -1,6 +1,6 @@
 //! The ConfigMaps and other data that kubeadm and Quorate store in a cluster.
 
-use quorate_node::ApiRequest;
+use quorate_node::ClusterRequest;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -55,15 +55,15 @@ impl ClusterObjects {
     }
 
     /// None if the object is missing. Changes of other objects than ConfigMaps have no effect here.
-    pub(crate) fn write(&mut self, request: &ApiRequest) -> Option<()> {
+    pub(crate) fn write(&mut self, request: &ClusterRequest) -> Option<()> {
         match request {
-            ApiRequest::Patch(object, patch) if object.resource == "configmaps" => {
+            ClusterRequest::Patch(object, patch) if object.resource == "configmaps" => {
                 let map = self.maps.get_mut(&object.name)?;
                 merge(&mut map.annotations, &patch["metadata"]["annotations"]);
                 merge(&mut map.data, &patch["data"]);
             }
-            ApiRequest::Delete(object) => drop(self.maps.remove(&object.name)?),
-            ApiRequest::RestartKubeProxy => {
+            ClusterRequest::Delete(object) => drop(self.maps.remove(&object.name)?),
+            ClusterRequest::RestartKubeProxy => {
                 self.kube_proxy = self.maps.get("kube-proxy")?.data.clone();
             }
             _ => {}

@@ -19,7 +19,7 @@ use job::{Job, Phase, PhaseOutcome};
 use processes::NodeProcesses;
 use quorate_manifest::time::Time;
 use quorate_model::resource::ProxyBackend;
-use quorate_node::{FileChange, NodeAnswer, NodeFiles, NodeResult, NodeStep, paths};
+use quorate_node::{FileChange, NodeFiles, NodeResponse, NodeResult, NodeStep, paths};
 use std::collections::BTreeMap;
 
 /// This file exists while programs run with files that updates have replaced.
@@ -163,7 +163,7 @@ impl SimNode {
     }
 
     /// Does the next piece of work that is due. If that ends a step, returns its id and its result.
-    pub fn advance(&mut self, env: &mut dyn NodeEnv) -> Option<(u64, NodeResult<NodeAnswer>)> {
+    pub fn advance(&mut self, env: &mut dyn NodeEnv) -> Option<(u64, NodeResult<NodeResponse>)> {
         let now = env.now();
         if self.processes.due().is_some_and(|at| at <= now) {
             self.sync_pods(env);

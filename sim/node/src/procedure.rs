@@ -7,8 +7,8 @@ use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, MemberView, Reply};
 use quorate_model::resource::{NodeMetadata, ResourceId};
 use quorate_node::{
-    ClusterDriver, ClusterStep, IssuedCertificate, Node, NodeAnswer, NodeDriver, NodeResult,
-    NodeStep, Pending, RestoreStep, SHORT_PATIENCE, ServingControlPlane,
+    ClusterDriver, ClusterStep, IssuedCertificate, NodeDriver, NodeResponse, NodeResult,
+    NodeSession, NodeStep, Pending, RestoreStep, SHORT_TIMEOUT, ServingControlPlane,
 };
 use std::fmt;
 use std::net::Ipv4Addr;
@@ -34,7 +34,7 @@ pub enum Work {
 #[derive(Debug, Clone)]
 pub enum Request {
     /// A step on a node.
-    Node {
+    NodeSession {
         /// Its machine.
         machine: ResourceId,
         /// The step.
@@ -58,7 +58,7 @@ pub enum Request {
 #[derive(Debug, Clone)]
 pub enum Response {
     /// That of a node.
-    Node(NodeAnswer),
+    NodeSession(NodeResponse),
     /// The step is done.
     Done,
     /// The members.
@@ -225,7 +225,7 @@ impl SimCluster {
         match work {
             Work::Call(call) => return quorate_node::answer_call(self, &self.manifest, call).await,
             Work::StopApiServer(machine) => {
-                let stop = quorate_node::stop_api_server(self.node(machine, SHORT_PATIENCE)?);
+                let stop = quorate_node::stop_api_server(self.node(machine, SHORT_TIMEOUT)?);
                 // The machine is often dead.
                 drop(Box::pin(stop).await);
             }
@@ -265,7 +265,7 @@ macro_rules! value_of {
 }
 
 impl ClusterDriver for SimCluster {
-    fn node(&self, machine: &ResourceId, patience: Span) -> NodeResult<Node<'_>> {
+    fn node(&self, machine: &ResourceId, patience: Span) -> NodeResult<NodeSession<'_>> {
         let driver = SimNodeDriver {
             line: &self.line,
             machine: machine.clone(),
@@ -273,7 +273,7 @@ impl ClusterDriver for SimCluster {
             patience,
             begun: self.now(),
         };
-        Node::new(driver, &self.manifest, machine)
+        NodeSession::new(driver, &self.manifest, machine)
     }
 
     fn now(&self) -> Time {
@@ -300,7 +300,7 @@ impl ClusterDriver for SimCluster {
         })
     }
 
-    fn newest_authorities(&self) -> Pending<'_, Vec<(&'static str, String)>> {
+    fn newest_cas(&self) -> Pending<'_, Vec<(&'static str, String)>> {
         self.line.ask(Request::NewestAuthorities, value_of!(Files))
     }
 
@@ -328,7 +328,11 @@ struct SimNodeDriver<'a> {
 }
 
 impl NodeDriver for SimNodeDriver<'_> {
-    fn step<'a>(&'a mut self, title: &'static str, step: &'a NodeStep) -> Pending<'a, NodeAnswer> {
+    fn step<'a>(
+        &'a mut self,
+        title: &'static str,
+        step: &'a NodeStep,
+    ) -> Pending<'a, NodeResponse> {
         self.locks |= matches!(step, NodeStep::Read { lock: Some(_), .. });
         Box::pin(async move {
             if self.line.lock().date.since(self.begun) > self.patience {
@@ -336,12 +340,12 @@ impl NodeDriver for SimNodeDriver<'_> {
                 let why = format!("{machine}: {title}: timed out after {seconds} s");
                 return Err(ApiError::new(ErrorClass::Busy, why));
             }
-            let request = Request::Node {
+            let request = Request::NodeSession {
                 machine: self.machine.clone(),
                 step: step.clone(),
                 locks: self.locks,
             };
-            let mut answer = self.line.ask(request, value_of!(Node)).await?;
+            let mut answer = self.line.ask(request, value_of!(NodeSession)).await?;
             answer.at = self.line.lock().date;
             Ok(answer)
         })

@@ -8,7 +8,7 @@ mod entry_points;
 use quorate_manifest::manifest::{Manifest, Role};
 use quorate_model::catalog::Distances;
 use quorate_model::domains::{DomainKind, FailureDomain};
-use quorate_model::domains::{LostServices, MeshHub, failure_domains, mesh_hubs};
+use quorate_model::domains::{LostServices, MeshRelayNode, failure_domains, mesh_relay_nodes};
 use quorate_model::topology::{MeshFull, Node, Topology, TopologyInputs};
 use quorate_reconcile::engine::settled_inputs;
 use serde::Serialize;
@@ -28,7 +28,7 @@ pub struct Design {
     /// nodes; then by name.
     pub domains: Vec<FailureDomain>,
     /// The nodes that carry the packets of others behind NAT.
-    pub hubs: Vec<MeshHub>,
+    pub hubs: Vec<MeshRelayNode>,
     /// The volumes that are there already, if it is what a change leaves.
     pub kept: KeptVolumes,
     /// The nodes that the autoscaler has added for pending pods.
@@ -83,7 +83,7 @@ impl Design {
             manifest: daemon_sets::with_sized_daemon_sets(&topology),
             distances: Distances::of(&topology.manifest.spec.distances),
             domains: failure_domains(&topology),
-            hubs: mesh_hubs(&topology),
+            hubs: mesh_relay_nodes(&topology),
             kept: KeptVolumes::default(),
             added_nodes: Vec::new(),
             topology,

@@ -6,7 +6,7 @@
 
 use crate::ids::EndpointId;
 use quorate_failover::{
-    AgentReport, AgentSettings, DETECTION_TICKS, FailoverAgent, MachineState, TICK_MS,
+    AgentReport, DETECTION_TICKS, FailoverAgent, FailoverSettings, PeerHealth, TICK_MS,
 };
 use quorate_manifest::time::{Span, Time};
 use std::collections::BTreeMap;
@@ -61,7 +61,7 @@ struct SimAgent {
     answers: Vec<(Time, Ipv4Addr, Answer)>,
     /// What it had decided at the last tick.
     relays: Vec<(EndpointId, EndpointId)>,
-    lost: Vec<(EndpointId, MachineState)>,
+    lost: Vec<(EndpointId, PeerHealth)>,
 }
 
 /// All agents.
@@ -78,7 +78,7 @@ impl SimFailover {
     pub fn configure(
         &mut self,
         machine: EndpointId,
-        settings: AgentSettings,
+        settings: FailoverSettings,
         peers: &[(Ipv4Addr, EndpointId, bool)],
     ) {
         let own = self.agents.entry(machine).or_insert_with(|| SimAgent {
@@ -208,7 +208,7 @@ impl SimFailover {
     /// The witnesses that miss a machine, each with what it knows of all machines.
     pub fn witnesses(
         &self,
-    ) -> impl Iterator<Item = (EndpointId, BTreeMap<EndpointId, MachineState>)> {
+    ) -> impl Iterator<Item = (EndpointId, BTreeMap<EndpointId, PeerHealth>)> {
         let agents = self.agents.iter();
         let witnesses = agents.filter(|(_, it)| it.agent.is_witness() && !it.lost.is_empty());
         witnesses.map(|(machine, own)| {
@@ -218,7 +218,7 @@ impl SimFailover {
                 .map(|(at, peer)| (*peer, own.agent.state_of(*at)));
             (
                 *machine,
-                states.chain([(*machine, MachineState::Answers)]).collect(),
+                states.chain([(*machine, PeerHealth::Answers)]).collect(),
             )
         })
     }
@@ -251,7 +251,7 @@ impl SimAgent {
         }
         let gone = lost
             .iter()
-            .filter(|it| it.1 == MachineState::Gone && !self.lost.contains(it));
+            .filter(|it| it.1 == PeerHealth::Gone && !self.lost.contains(it));
         notes.extend(gone.map(|it| FailoverNote::Gone(machine, it.0)));
         let is_new = relays != self.relays || lost != self.lost;
         (self.relays, self.lost) = (relays, lost);

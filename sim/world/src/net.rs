@@ -274,7 +274,7 @@ impl SimNet {
             let hub = self.open_relay(now, from, to)?;
             return Some(self.direct_delay(now, from, hub)? + self.direct_delay(now, hub, to)?);
         }
-        match self.hub_between(from, to) {
+        match self.relay_node_between(from, to) {
             Some(hub) => self.delay_through(now, [from, hub, to]),
             None => {
                 let delay = self.direct_delay(now, from, to)?;
@@ -357,7 +357,7 @@ impl SimNet {
         if self.is_relayed(from, to) {
             return self.open_relay(now, from, to).is_some();
         }
-        match self.hub_between(from, to) {
+        match self.relay_node_between(from, to) {
             Some(hub) => self.is_open_through(now, [from, hub, to]),
             None => self.is_directly_open(now, from, to),
         }

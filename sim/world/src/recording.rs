@@ -4,7 +4,7 @@
 
 use crate::ids::EndpointId;
 use crate::kube::PodProgress;
-use quorate_model::call::CopyState;
+use quorate_model::call::VolumeReplicaState;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -55,7 +55,7 @@ pub enum ClusterFact {
     /// So many pods of one kind.
     Pods(RecordedPod, u32),
     /// So many copies of one kind.
-    Copies(RecordedReplica, u32),
+    DataGuard(RecordedReplica, u32),
     /// A DNS name at one provider.
     Name {
         /// The name.
@@ -137,5 +137,5 @@ pub struct RecordedReplica {
     /// Its machine.
     pub machine: EndpointId,
     /// What the storage says of it. None: its machine is lost.
-    pub state: Option<CopyState>,
+    pub state: Option<VolumeReplicaState>,
 }

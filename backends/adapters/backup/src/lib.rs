@@ -9,7 +9,7 @@ mod seal;
 mod stored;
 
 pub use seal::{OpenedBackup, Recipients, SecretFile};
-pub use stored::BackupCopy;
+pub use stored::StoredBackup;
 
 use quorate_bucket::{BucketUrl, ObjectError, ObjectStore as _, S3Bucket};
 use std::io;
@@ -81,10 +81,10 @@ impl BackupBucket {
     ///
     /// # Errors
     /// If the bucket does not answer.
-    pub async fn list(&self) -> Result<Vec<BackupCopy>, BackupError> {
+    pub async fn list(&self) -> Result<Vec<StoredBackup>, BackupError> {
         let keys = self.bucket.list(&stored::folder(&self.cluster)).await;
         let keys = keys.map_err(|error| self.failed(error))?;
-        Ok(BackupCopy::all_at(&self.cluster, &keys))
+        Ok(StoredBackup::all_at(&self.cluster, &keys))
     }
 
     /// Stores a copy of a snapshot with the files that belong to it, and deletes all but the newest
@@ -106,7 +106,7 @@ impl BackupBucket {
     ) -> Result<(), BackupError> {
         assert!(keep > 0, "the new copy is kept");
         let sealed = seal::seal(name, snapshot, beside, recipients).await?;
-        let copy = BackupCopy {
+        let copy = StoredBackup {
             uid: Some(uid),
             name: name.to_owned(),
         };
@@ -127,7 +127,7 @@ impl BackupBucket {
     /// If the copy does not exist, no key fits, or it is damaged.
     pub async fn fetch(
         &self,
-        copy: &BackupCopy,
+        copy: &StoredBackup,
         identity: &Path,
         folder: &Path,
     ) -> Result<OpenedBackup, BackupError> {

@@ -9,7 +9,7 @@ const SUFFIX: &str = ".tar.gz.age";
 
 /// A copy in a bucket. Sorted by cluster, then by time.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct BackupCopy {
+pub struct StoredBackup {
     /// The identity of its cluster; none for a copy of an earlier release.
     pub uid: Option<u64>,
     /// The name of the snapshot's file, which has its time.
@@ -21,7 +21,7 @@ pub(crate) fn folder(cluster: &str) -> String {
     format!("{FOLDER}/{cluster}/")
 }
 
-impl BackupCopy {
+impl StoredBackup {
     pub(crate) fn key(&self, cluster: &str) -> String {
         let uid = self.uid.map_or(String::new(), |uid| format!("{uid:016x}/"));
         format!("{}{uid}{}{SUFFIX}", folder(cluster), self.name)
@@ -49,7 +49,7 @@ impl BackupCopy {
 }
 
 /// Which of these sorted copies the cluster with this uid deletes: its own, but for the newest `keep`.
-pub(crate) fn surplus(mut copies: Vec<BackupCopy>, uid: u64, keep: usize) -> Vec<BackupCopy> {
+pub(crate) fn surplus(mut copies: Vec<StoredBackup>, uid: u64, keep: usize) -> Vec<StoredBackup> {
     copies.retain(|copy| copy.uid == Some(uid));
     copies.truncate(copies.len().saturating_sub(keep));
     copies
@@ -73,13 +73,13 @@ mod tests {
         "backup/shop-2/0000000000000007/shop-2-20261101T000000000Z-r1.db.tar.gz.age",
     ];
 
-    fn copies() -> Vec<BackupCopy> {
+    fn copies() -> Vec<StoredBackup> {
         let mut keys = KEYS.map(str::to_owned);
         keys.sort();
-        BackupCopy::all_at("shop", &keys)
+        StoredBackup::all_at("shop", &keys)
     }
 
-    fn keys(copies: &[BackupCopy]) -> Vec<String> {
+    fn keys(copies: &[StoredBackup]) -> Vec<String> {
         copies.iter().map(|copy| copy.key("shop")).collect()
     }
 

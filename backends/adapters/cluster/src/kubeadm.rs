@@ -16,7 +16,8 @@ use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, MemberView, Verb};
 use quorate_model::resource::{NodeMetadata, ResourceId};
 use quorate_node::{
-    ClusterDriver, ClusterStep, IssuedCertificate, Node, NodeResult, Pending, ServingControlPlane,
+    ClusterDriver, ClusterStep, IssuedCertificate, NodeResult, NodeSession, Pending,
+    ServingControlPlane,
 };
 use std::time::Duration;
 
@@ -75,7 +76,7 @@ impl<R: JobRunner> RealCluster<'_, R> {
 }
 
 impl<R: JobRunner> ClusterDriver for RealCluster<'_, R> {
-    fn node(&self, machine: &ResourceId, patience: Span) -> NodeResult<Node<'_>> {
+    fn node(&self, machine: &ResourceId, patience: Span) -> NodeResult<NodeSession<'_>> {
         self.access.node(machine, &self.call.addresses, patience)
     }
 
@@ -88,7 +89,7 @@ impl<R: JobRunner> ClusterDriver for RealCluster<'_, R> {
         Box::pin(async move {
             match &step {
                 ClusterStep::Pause(span) => tokio::time::sleep(duration(*span)).await,
-                ClusterStep::PinAuthorities(found) => access.set_initial_ca(found)?,
+                ClusterStep::PinCas(found) => access.set_initial_ca(found)?,
                 ClusterStep::ForgetCredentials => access.forget_route(),
                 ClusterStep::RemoveVoteless => access.remove_voteless(addresses, machine).await?,
                 ClusterStep::SnapshotBeforeJoin => {
@@ -128,9 +129,9 @@ impl<R: JobRunner> ClusterDriver for RealCluster<'_, R> {
         })
     }
 
-    fn newest_authorities(&self) -> Pending<'_, Vec<(&'static str, String)>> {
+    fn newest_cas(&self) -> Pending<'_, Vec<(&'static str, String)>> {
         Box::pin(async {
-            let found = self.access.newest_authorities(&self.call.addresses).await?;
+            let found = self.access.newest_cas(&self.call.addresses).await?;
             let files = found.files().map(|(path, pem)| (path, pem.to_owned()));
             Ok(files.collect())
         })

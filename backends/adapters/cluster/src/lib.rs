@@ -36,7 +36,7 @@ use quorate_hosts::{JobRunner, MachineAdapter, SshRunner};
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
 use quorate_model::resource::{Kind, ResourceId, ResourceSpec};
-use quorate_node::{RestoreStep, SHORT_PATIENCE};
+use quorate_node::{RestoreStep, SHORT_TIMEOUT};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
@@ -100,17 +100,15 @@ impl<R: JobRunner> ClusterAdapter<R> {
     ///
     /// # Errors
     /// As for machines.
-    pub async fn put_authorities(
+    pub async fn put_cas(
         &self,
         call: &Call,
         authorities: &ClusterAuthorities,
     ) -> Result<(), ApiError> {
         let files: Vec<_> = authorities.files().collect();
         let machine = call.target.machine();
-        let node = self
-            .access
-            .node(&machine, &call.addresses, SHORT_PATIENCE)?;
-        quorate_node::put_authorities(node, &files).await.map(drop)
+        let node = self.access.node(&machine, &call.addresses, SHORT_TIMEOUT)?;
+        quorate_node::put_cas(node, &files).await.map(drop)
     }
 
     /// Finds out what is left of etcd on each control plane.

@@ -11,7 +11,7 @@ use quorate_hosts::{JobRunner, MachineAdapter};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
-use quorate_node::{Node, NodeAnswer, NodeDriver, NodeStep, Pending, SystemStep, paths};
+use quorate_node::{NodeDriver, NodeResponse, NodeSession, NodeStep, Pending, SystemStep, paths};
 use script::StepScript;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use tokio::sync::OwnedMutexGuard;
@@ -37,7 +37,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         machine: &ResourceId,
         addresses: &'a PublicAddresses,
         patience: Span,
-    ) -> Result<Node<'a>, ApiError> {
+    ) -> Result<NodeSession<'a>, ApiError> {
         let kubernetes = self.manifest.spec.kubernetes.as_ref();
         let driver = SshNode {
             hosts: self.machines(),
@@ -49,7 +49,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             begun: (Instant::now(), calendar()),
             patience: duration(patience),
         };
-        Node::new(driver, &self.manifest, machine)
+        NodeSession::new(driver, &self.manifest, machine)
     }
 }
 
@@ -72,7 +72,7 @@ impl<R: JobRunner> SshNode<'_, R> {
         &mut self,
         title: &'static str,
         step: &NodeStep,
-    ) -> Result<NodeAnswer, ApiError> {
+    ) -> Result<NodeResponse, ApiError> {
         if let NodeStep::Read {
             lock: Some(folder), ..
         } = step
@@ -86,7 +86,7 @@ impl<R: JobRunner> SshNode<'_, R> {
             let why = format!("{machine}: {title}: timed out after {seconds} s");
             return Err(ApiError::new(ErrorClass::Busy, why));
         };
-        let mut answer = NodeAnswer::default();
+        let mut answer = NodeResponse::default();
         if let NodeStep::Pause(pause) = step {
             tokio::time::sleep(duration(*pause)).await;
         } else if let NodeStep::System(step) = step {
@@ -109,9 +109,9 @@ impl<R: JobRunner> SshNode<'_, R> {
     }
 
     /// Packages belong to the adapter for machines.
-    async fn on_system(&self, step: SystemStep) -> Result<NodeAnswer, ApiError> {
+    async fn on_system(&self, step: SystemStep) -> Result<NodeResponse, ApiError> {
         let (hosts, machine, addresses) = (self.hosts, &self.machine, self.addresses);
-        let mut answer = NodeAnswer::default();
+        let mut answer = NodeResponse::default();
         match step {
             SystemStep::Look => answer.output = hosts.system_facts(machine, addresses).await?,
             SystemStep::InstallUpdates => {
@@ -124,7 +124,11 @@ impl<R: JobRunner> SshNode<'_, R> {
 }
 
 impl<R: JobRunner> NodeDriver for SshNode<'_, R> {
-    fn step<'a>(&'a mut self, title: &'static str, step: &'a NodeStep) -> Pending<'a, NodeAnswer> {
+    fn step<'a>(
+        &'a mut self,
+        title: &'static str,
+        step: &'a NodeStep,
+    ) -> Pending<'a, NodeResponse> {
         Box::pin(self.carry_out(title, step))
     }
 }

@@ -3,7 +3,7 @@
 use crate::certificates::decoded;
 use crate::x509::CertificateFields;
 use quorate_manifest::units::Date;
-use quorate_model::call::{AuthorityReport, AuthorityStage, CertificateReport};
+use quorate_model::call::{CaReport, CaRotationStage, CertificateReport};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// The authorities that sign certificates on a control plane. Workers only have that of Kubernetes.
@@ -15,7 +15,7 @@ pub(crate) fn parse_authorities(
     probe: &str,
     issued_after: Option<Date>,
     now: SystemTime,
-) -> Option<AuthorityReport> {
+) -> Option<CaReport> {
     let now_s = now
         .duration_since(UNIX_EPOCH)
         .map_or(0, |since| since.as_secs());
@@ -35,19 +35,14 @@ pub(crate) fn parse_authorities(
         .lines()
         .find_map(|line| line.strip_prefix("new-authorities "));
     let stage = match step {
-        Some("trusted") => AuthorityStage::Trusted,
-        Some("used") => AuthorityStage::Used,
-        None if next.is_none() => AuthorityStage::Alone,
-        Some(_) | None => AuthorityStage::Known,
+        Some("trusted") => CaRotationStage::Trusted,
+        Some("used") => CaRotationStage::Used,
+        None if next.is_none() => CaRotationStage::Alone,
+        Some(_) | None => CaRotationStage::Known,
     };
     let newest = next.or_else(|| authority("ca"))?;
     let wanted = (issued_after.map(|date| date.0), now_s);
-    Some(AuthorityReport::new(
-        newest.not_before_s,
-        all,
-        stage,
-        wanted,
-    ))
+    Some(CaReport::new(newest.not_before_s, all, stage, wanted))
 }
 
 #[cfg(test)]
@@ -69,7 +64,7 @@ mod tests {
         format!("authority {name} {}\n", STANDARD.encode(der))
     }
 
-    fn parsed(probe: &str, day: u64, wanted: Option<&str>) -> Option<AuthorityReport> {
+    fn parsed(probe: &str, day: u64, wanted: Option<&str>) -> Option<CaReport> {
         let now = UNIX_EPOCH + Duration::from_secs(day * DAY);
         let wanted = wanted.map(|date| date.parse().unwrap());
         parse_authorities(probe, wanted, now)
@@ -90,7 +85,7 @@ mod tests {
             assert_eq!(report.age, age, "{day} {wanted:?}");
             assert_eq!(report.issued_s, (OLD + 9) * DAY);
             assert_eq!(report.expires_s, (OLD + 3_650) * DAY);
-            assert_eq!(report.stage, AuthorityStage::Alone);
+            assert_eq!(report.stage, CaRotationStage::Alone);
         }
         assert_eq!(parsed("node worker 00d3 yes yes\n", NEW, None), None);
         assert_eq!(parsed("authority ca AAAA\n", NEW, None), None);
@@ -101,27 +96,27 @@ mod tests {
         let (old, new) = (line("ca", OLD), line("next/ca", NEW));
         let step = |step: &str| format!("new-authorities {step}\n");
         for (probe, issued, stage) in [
-            (format!("{old}{new}"), NEW, AuthorityStage::Known),
+            (format!("{old}{new}"), NEW, CaRotationStage::Known),
             (
                 format!("{old}{new}{}", step("known")),
                 NEW,
-                AuthorityStage::Known,
+                CaRotationStage::Known,
             ),
             (
                 format!("{old}{new}{}", step("trusted")),
                 NEW,
-                AuthorityStage::Trusted,
+                CaRotationStage::Trusted,
             ),
             (
                 format!("{old}{new}{}", step("used")),
                 NEW,
-                AuthorityStage::Used,
+                CaRotationStage::Used,
             ),
             // It has joined while others replace them.
             (
                 format!("{old}{}", step("known")),
                 OLD,
-                AuthorityStage::Known,
+                CaRotationStage::Known,
             ),
         ] {
             let report = parsed(&probe, NEW, None).unwrap();

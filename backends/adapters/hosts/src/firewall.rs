@@ -4,7 +4,7 @@
 //! the machine knows them.
 
 use quorate_manifest::manifest::{CniName, Protocol};
-use quorate_model::resource::{MachineAccess, PacketFilter};
+use quorate_model::resource::{HostFirewall, MachineAccess};
 use std::fmt::Write as _;
 
 /// Interfaces of pods, by network plugin: Quorate's own bridge, Flannel, Calico, Cilium.
@@ -61,7 +61,7 @@ pub(crate) fn firewall_rules(mesh_port: u16, access: &MachineAccess) -> String {
     }
     text.push_str("    }\n");
     // On the user's own servers others may need it.
-    if access.filter == PacketFilter::Closed && !access.metadata {
+    if access.filter == HostFirewall::Closed && !access.metadata {
         // What the machine itself asks is not forwarded. At Google Cloud the metadata service is also the
         // resolver, which CoreDNS needs. Azure has a second one for its agent, beside its resolver.
         text.push_str(
@@ -83,7 +83,7 @@ pub(crate) fn firewall_rules(mesh_port: u16, access: &MachineAccess) -> String {
 /// firewall.
 pub(crate) fn inside_interfaces(access: &MachineAccess, cni: Option<CniName>) -> &'static str {
     match (&access.filter, cni) {
-        (PacketFilter::Off | PacketFilter::Later, _) => "",
+        (HostFirewall::Off | HostFirewall::Later, _) => "",
         (_, None | Some(CniName::Bridge)) => "quorate+",
         (_, Some(CniName::Flannel)) => "quorate+ cni0 flannel+",
         (_, Some(CniName::Calico)) => "quorate+ cali+ vxlan.calico",
@@ -102,16 +102,16 @@ pub(crate) fn client_ports(access: &MachineAccess) -> String {
 }
 
 /// The rules for what no other rule lets in; none if that is nothing.
-fn dropped(filter: &PacketFilter) -> Option<Vec<String>> {
+fn dropped(filter: &HostFirewall) -> Option<Vec<String>> {
     let rules: Vec<_> = match filter {
-        PacketFilter::Closed => vec!["drop".to_owned()],
-        PacketFilter::Only(ports) => {
+        HostFirewall::Closed => vec!["drop".to_owned()],
+        HostFirewall::Only(ports) => {
             let rules = ports
                 .iter()
                 .map(|one| format!("{} dport {} drop", one.protocol.name(), one.ports));
             rules.collect()
         }
-        PacketFilter::Off | PacketFilter::Later => Vec::new(),
+        HostFirewall::Off | HostFirewall::Later => Vec::new(),
     };
     (!rules.is_empty()).then_some(rules)
 }
@@ -189,9 +189,9 @@ mod tests {
         };
         assert!(!firewall_rules(1, &metadata).contains("169.254"));
         for filter in [
-            PacketFilter::Off,
-            PacketFilter::Later,
-            PacketFilter::Only(Vec::new()),
+            HostFirewall::Off,
+            HostFirewall::Later,
+            HostFirewall::Only(Vec::new()),
         ] {
             let open = MachineAccess {
                 filter,
@@ -251,7 +251,7 @@ mod tests {
             ports: ports.parse().unwrap(),
         };
         let own = MachineAccess {
-            filter: PacketFilter::Only(vec![
+            filter: HostFirewall::Only(vec![
                 ports("etcd", Protocol::Tcp, "2379-2380"),
                 ports("VXLAN", Protocol::Udp, "8472"),
             ]),

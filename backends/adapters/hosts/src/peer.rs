@@ -14,7 +14,7 @@ use crate::{JobRunner, LIMIT, MachineAdapter, MachineJob, job};
 use quorate_manifest::manifest::CniName;
 use quorate_model::call::{ApiError, CallResult, ErrorClass, MachineReport, Reply};
 use quorate_model::mesh::MeshKey;
-use quorate_model::resource::{Kind, PacketFilter, ResourceSpec};
+use quorate_model::resource::{HostFirewall, Kind, ResourceSpec};
 use std::time::Duration;
 
 /// The job that sets up a peer.
@@ -63,7 +63,7 @@ fn peer_job(
         .with("Q_RULES", firewall_rules(*port, access))
         .with("Q_INSIDE", inside_interfaces(access, cni).to_owned())
         .with("Q_CLIENTS", client_ports(access))
-        .with("Q_LATER", yes(access.filter == PacketFilter::Later))
+        .with("Q_LATER", yes(access.filter == HostFirewall::Later))
         .with("Q_KEYS", keys.collect())
         .with("Q_KEYS_SET", yes(access.keys.is_some()))
         .with("Q_LOAD", job::standalone_script(&load))

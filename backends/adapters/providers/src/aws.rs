@@ -30,8 +30,8 @@ pub(crate) use prices::list_prices;
 
 use crate::access::VendorAccess;
 use crate::cloud::{
-    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
+    ApiChange, ApiCollection, CloudAdapter, CloudObject, DesiredObject, FirewallRule, ImageOffer,
+    LabelMap, MachineOrder, MachineTypeOffer, MachineView, ObjectFilter, PowerOptions, VendorApi,
 };
 use ipnet::Ipv4Net;
 use listing::Located;
@@ -43,7 +43,7 @@ use quorate_model::call::ApiError;
 use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
 use quorate_vendor_http::aws::{AwsAccess, credentials};
 use quorate_vendor_http::http::{
-    ApiClient, ApiDialect, ApiRequest, ApiTimeouts, FieldError, QueryPairs, RequestLimit,
+    ApiClient, ApiDialect, ApiRequestLimit, ApiTimeouts, FieldError, HttpRequest, QueryPairs,
 };
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -128,7 +128,7 @@ impl VendorApi for AwsApi {
         Ok((vendor, client))
     }
 
-    fn rate_limit<'a>(request: &ApiRequest<'a>) -> Option<RequestLimit<'a>> {
+    fn rate_limit<'a>(request: &HttpRequest<'a>) -> Option<ApiRequestLimit<'a>> {
         limits::limit(request)
     }
 
@@ -179,7 +179,7 @@ impl VendorApi for AwsApi {
     async fn delete_object(
         cloud: &CloudAdapter<Self>,
         of: &ApiCollection,
-        object: &ApiObject,
+        object: &CloudObject,
     ) -> Result<Value, ApiError> {
         let (api, id) = (cloud.vendor(), object.id.as_str());
         api.memory.deleted(id);
@@ -210,19 +210,19 @@ impl VendorApi for AwsApi {
         listing::labels_of(body)
     }
 
-    fn machine(instance: &ApiObject) -> Result<MachineView, FieldError> {
+    fn machine(instance: &CloudObject) -> Result<MachineView, FieldError> {
         instances::view(instance)
     }
 
-    fn power(instance: &ApiObject) -> Result<MachinePower, FieldError> {
+    fn power(instance: &CloudObject) -> Result<PowerOptions, FieldError> {
         power::of(instance)
     }
 
-    fn network_cidr(vpc: &ApiObject) -> Result<String, FieldError> {
+    fn network_cidr(vpc: &CloudObject) -> Result<String, FieldError> {
         Ok(vpc.read::<Vpc>()?.cidr_block.to_string())
     }
 
-    fn rules(group: &ApiObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
+    fn rules(group: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
         permissions::rules(&group.body).map_err(|error| error.of(&group.name))
     }
 
@@ -282,7 +282,7 @@ impl VendorApi for AwsApi {
 
     async fn network_changes(
         _: &CloudAdapter<Self>,
-        vpc: &ApiObject,
+        vpc: &CloudObject,
         wanted: DesiredObject<'_>,
         region: &str,
         cidr: Ipv4Net,
@@ -296,7 +296,7 @@ impl VendorApi for AwsApi {
 
     async fn firewall_changes(
         _: &CloudAdapter<Self>,
-        group: &ApiObject,
+        group: &CloudObject,
         wanted: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> Result<Vec<ApiChange>, ApiError> {
@@ -305,7 +305,7 @@ impl VendorApi for AwsApi {
 
     fn role_change(
         _: &Owner,
-        instance: &ApiObject,
+        instance: &CloudObject,
         firewall: &ResourceId,
         member: bool,
     ) -> Result<Option<ApiChange>, FieldError> {
@@ -315,13 +315,13 @@ impl VendorApi for AwsApi {
     async fn in_use(
         cloud: &CloudAdapter<Self>,
         of: &ApiCollection,
-        object: &ApiObject,
+        object: &CloudObject,
     ) -> Result<bool, ApiError> {
         cloud.vendor().has_users(of, object).await
     }
 
     /// AWS refuses to delete a group that instances have.
-    fn detach_firewall(group: &ApiObject) -> Result<Vec<ApiChange>, FieldError> {
+    fn detach_firewall(group: &CloudObject) -> Result<Vec<ApiChange>, FieldError> {
         Ok(vec![changes::group_exit(group)])
     }
 }

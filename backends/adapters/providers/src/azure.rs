@@ -30,8 +30,8 @@ pub(crate) use prices::list_prices;
 
 use crate::access::VendorAccess;
 use crate::cloud::{
-    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
+    ApiChange, ApiCollection, CloudAdapter, CloudObject, DesiredObject, FirewallRule, ImageOffer,
+    LabelMap, MachineOrder, MachineTypeOffer, MachineView, ObjectFilter, PowerOptions, VendorApi,
 };
 use groups::GROUPS;
 use ipnet::Ipv4Net;
@@ -41,7 +41,7 @@ use quorate_model::call::ApiError;
 use quorate_model::resource::{Resource, ResourceId};
 use quorate_vendor_http::azure::{AzureAccount, DIALECT, MANAGER, account_at, credentials};
 use quorate_vendor_http::http::{
-    ApiClient, ApiDialect, ApiRequest, ApiTimeouts, FieldError, QueryPairs, RequestLimit,
+    ApiClient, ApiDialect, ApiRequestLimit, ApiTimeouts, FieldError, HttpRequest, QueryPairs,
 };
 use reqwest::Method;
 use rules::SecurityGroup;
@@ -122,7 +122,7 @@ impl VendorApi for AzureApi {
         Ok((vendor, api))
     }
 
-    fn rate_limit<'a>(request: &ApiRequest<'a>) -> Option<RequestLimit<'a>> {
+    fn rate_limit<'a>(request: &HttpRequest<'a>) -> Option<ApiRequestLimit<'a>> {
         Some(arm::limit(&request.method))
     }
 
@@ -163,7 +163,7 @@ impl VendorApi for AzureApi {
     async fn delete_object(
         cloud: &CloudAdapter<Self>,
         of: &ApiCollection,
-        object: &ApiObject,
+        object: &CloudObject,
     ) -> Result<Value, ApiError> {
         if *of == GROUPS {
             return groups::delete(cloud, object).await;
@@ -196,27 +196,29 @@ impl VendorApi for AzureApi {
         tags::read(body)
     }
 
-    fn machine(machine: &ApiObject) -> Result<MachineView, FieldError> {
+    fn machine(machine: &CloudObject) -> Result<MachineView, FieldError> {
         machines::view(machine)
     }
 
-    fn power(machine: &ApiObject) -> Result<MachinePower, FieldError> {
+    fn power(machine: &CloudObject) -> Result<PowerOptions, FieldError> {
         power::of(machine)
     }
 
-    fn network_cidr(network: &ApiObject) -> Result<String, FieldError> {
+    fn network_cidr(network: &CloudObject) -> Result<String, FieldError> {
         networks::range(network)
     }
 
-    fn machine_cidr(network: &ApiObject) -> Result<String, FieldError> {
+    fn machine_cidr(network: &CloudObject) -> Result<String, FieldError> {
         networks::subnet_range(network)
     }
 
-    fn rules(firewall: &ApiObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
+    fn rules(firewall: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
         Ok(rules::read(&SecurityGroup::read(&firewall.body)?, None))
     }
 
-    fn role_rules(firewall: &ApiObject) -> Result<Vec<(Role, BTreeSet<FirewallRule>)>, FieldError> {
+    fn role_rules(
+        firewall: &CloudObject,
+    ) -> Result<Vec<(Role, BTreeSet<FirewallRule>)>, FieldError> {
         let all = rules::of_roles(&SecurityGroup::read(&firewall.body)?).into_iter();
         Ok(all
             .filter_map(|(role, rules)| Some((role?, rules)))
@@ -262,7 +264,7 @@ impl VendorApi for AzureApi {
 
     async fn network_changes(
         _: &CloudAdapter<Self>,
-        network: &ApiObject,
+        network: &CloudObject,
         wanted: DesiredObject<'_>,
         _: &str,
         cidr: Ipv4Net,
@@ -272,7 +274,7 @@ impl VendorApi for AzureApi {
 
     async fn firewall_changes(
         _: &CloudAdapter<Self>,
-        firewall: &ApiObject,
+        firewall: &CloudObject,
         wanted: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> Result<Vec<ApiChange>, ApiError> {
@@ -281,7 +283,7 @@ impl VendorApi for AzureApi {
 
     fn role_change(
         _: &Owner,
-        machine: &ApiObject,
+        machine: &CloudObject,
         firewall: &ResourceId,
         member: bool,
     ) -> Result<Option<ApiChange>, FieldError> {
@@ -293,7 +295,7 @@ impl VendorApi for AzureApi {
     async fn in_use(
         _: &CloudAdapter<Self>,
         of: &ApiCollection,
-        object: &ApiObject,
+        object: &CloudObject,
     ) -> Result<bool, ApiError> {
         Ok(*of == Self::FIREWALLS && SecurityGroup::read(&object.body)?.has_interfaces)
     }

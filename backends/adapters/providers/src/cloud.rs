@@ -38,12 +38,12 @@ mod role_firewalls;
 mod update;
 mod vendor;
 
-pub use api_object::{ApiObject, LabelMap};
+pub use api_object::{CloudObject, LabelMap};
 pub use collections::{ApiChange, ApiCollection, ObjectFilter};
 pub use create::ends_creation;
 pub use date::is_past;
 pub use firewall_rule::{FirewallRule, without_closed};
-pub use machine_view::{ImageOffer, MachinePower, MachineTypeOffer, MachineView, PowerRequest};
+pub use machine_view::{ImageOffer, MachineTypeOffer, MachineView, PowerOptions, PowerRequest};
 pub use offered_zones::{OfferedZones, has_planned_zone};
 pub use orders::{DesiredObject, MachineOrder};
 pub use quota_need::QuotaNeed;
@@ -154,7 +154,7 @@ impl<V: VendorApi> CloudAdapter<V> {
 
     /// The ownership labels of an object, if it belongs to this cluster and this provider instance.
     /// Two instances may use the same account.
-    fn our_labels<'a>(&self, object: &'a ApiObject) -> Option<&'a OwnershipLabels> {
+    fn our_labels<'a>(&self, object: &'a CloudObject) -> Option<&'a OwnershipLabels> {
         let labels = object.ownership.as_ref();
         labels.filter(|labels| labels.owner == self.instance.owner)
     }

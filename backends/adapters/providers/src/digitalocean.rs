@@ -26,8 +26,8 @@ pub(crate) use prices::list_prices;
 
 use crate::access::VendorAccess;
 use crate::cloud::{
-    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
+    ApiChange, ApiCollection, CloudAdapter, CloudObject, DesiredObject, FirewallRule, ImageOffer,
+    LabelMap, MachineOrder, MachineTypeOffer, MachineView, ObjectFilter, PowerOptions, VendorApi,
 };
 use firewalls::{Firewall, firewall_request};
 use ipnet::Ipv4Net;
@@ -38,8 +38,8 @@ use quorate_model::catalog;
 use quorate_model::resource::{Resource, ResourceId};
 use quorate_vendor_http::digitalocean::{DIALECT, ENDPOINT, token};
 use quorate_vendor_http::http::{
-    ApiClient, ApiDialect, ApiRequest, ApiTimeouts, FieldError, Identified, QueryPairs,
-    RequestLimit, token_client, typed_field,
+    ApiClient, ApiDialect, ApiRequestLimit, ApiTimeouts, FieldError, HttpRequest, Identified,
+    QueryPairs, token_client, typed_field,
 };
 use reqwest::Method;
 use responses::{Droplet, Image, Vpc};
@@ -97,8 +97,8 @@ impl VendorApi for DigitalOceanApi {
     }
 
     /// 5,000 an hour, and 250 a minute: the hourly limit earns 83 of them in the same minute.
-    fn rate_limit<'a>(_: &ApiRequest<'a>) -> Option<RequestLimit<'a>> {
-        Some(RequestLimit::of_all(160, Duration::from_millis(720)))
+    fn rate_limit<'a>(_: &HttpRequest<'a>) -> Option<ApiRequestLimit<'a>> {
+        Some(ApiRequestLimit::of_all(160, Duration::from_millis(720)))
     }
 
     async fn account(cloud: &CloudAdapter<Self>) -> Result<Option<String>, ApiError> {
@@ -142,7 +142,7 @@ impl VendorApi for DigitalOceanApi {
         }
     }
 
-    fn check_listed(of: &ApiCollection, object: &ApiObject) -> Result<(), FieldError> {
+    fn check_listed(of: &ApiCollection, object: &CloudObject) -> Result<(), FieldError> {
         match *of {
             Self::MACHINES => object.read::<Droplet>().map(drop),
             Self::FIREWALLS => typed_field::<Option<Vec<&str>>>(&object.body, "tags").map(drop),
@@ -151,7 +151,7 @@ impl VendorApi for DigitalOceanApi {
     }
 
     /// Leaves the image out: the vendor moves an image's name to its successor.
-    fn machine(droplet: &ApiObject) -> Result<MachineView, FieldError> {
+    fn machine(droplet: &CloudObject) -> Result<MachineView, FieldError> {
         responses::view(droplet)
     }
 
@@ -167,15 +167,15 @@ impl VendorApi for DigitalOceanApi {
         ))
     }
 
-    fn power(droplet: &ApiObject) -> Result<MachinePower, FieldError> {
+    fn power(droplet: &CloudObject) -> Result<PowerOptions, FieldError> {
         power::of(droplet)
     }
 
-    fn network_cidr(vpc: &ApiObject) -> Result<String, FieldError> {
+    fn network_cidr(vpc: &CloudObject) -> Result<String, FieldError> {
         Ok(vpc.read::<Vpc>()?.ip_range)
     }
 
-    fn rules(firewall: &ApiObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
+    fn rules(firewall: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
         firewalls::rules(firewall)
     }
 
@@ -236,7 +236,7 @@ impl VendorApi for DigitalOceanApi {
         let there = cloud.search(&Self::NETWORKS, ObjectFilter::All).await?;
         let there = there
             .iter()
-            .map(ApiObject::read)
+            .map(CloudObject::read)
             .collect::<Result<Vec<Vpc>, _>>()?;
         if !there.iter().any(|vpc| vpc.default && vpc.region == region) {
             let body = json!({"name": format!("default-{region}"), "region": region});
@@ -299,7 +299,7 @@ impl VendorApi for DigitalOceanApi {
 
     async fn network_changes(
         _: &CloudAdapter<Self>,
-        vpc: &ApiObject,
+        vpc: &CloudObject,
         wanted: DesiredObject<'_>,
         _: &str,
         _: Ipv4Net,
@@ -314,7 +314,7 @@ impl VendorApi for DigitalOceanApi {
     /// The API replaces a firewall as a whole. The tag with its old labels is deleted afterwards.
     async fn firewall_changes(
         cloud: &CloudAdapter<Self>,
-        firewall: &ApiObject,
+        firewall: &CloudObject,
         wanted: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> Result<Vec<ApiChange>, ApiError> {
@@ -344,7 +344,7 @@ impl VendorApi for DigitalOceanApi {
     /// A tag applies the firewall. It exists, because the firewall has it.
     fn role_change(
         owner: &Owner,
-        droplet: &ApiObject,
+        droplet: &CloudObject,
         firewall: &ResourceId,
         member: bool,
     ) -> Result<Option<ApiChange>, FieldError> {
@@ -364,7 +364,7 @@ impl VendorApi for DigitalOceanApi {
     async fn in_use(
         cloud: &CloudAdapter<Self>,
         of: &ApiCollection,
-        object: &ApiObject,
+        object: &CloudObject,
     ) -> Result<bool, ApiError> {
         let labels = object
             .ownership
@@ -378,7 +378,7 @@ impl VendorApi for DigitalOceanApi {
             return Ok(!behind.is_empty());
         }
         let firewalls = cloud.search(&Self::FIREWALLS, ObjectFilter::All).await?;
-        let before = |firewall: &ApiObject| tags(&firewall.body).any(|tag| tag == shared);
+        let before = |firewall: &CloudObject| tags(&firewall.body).any(|tag| tag == shared);
         Ok(firewalls.iter().any(before))
     }
 }

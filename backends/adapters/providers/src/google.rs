@@ -27,8 +27,8 @@ pub(crate) use prices::list_prices;
 
 use crate::access::VendorAccess;
 use crate::cloud::{
-    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
+    ApiChange, ApiCollection, CloudAdapter, CloudObject, DesiredObject, FirewallRule, ImageOffer,
+    LabelMap, MachineOrder, MachineTypeOffer, MachineView, ObjectFilter, PowerOptions, VendorApi,
 };
 use ipnet::Ipv4Net;
 use machines::Instance;
@@ -41,8 +41,8 @@ use quorate_vendor_http::google::{
     DIALECT, GoogleAccount, account, credentials, failed_operation, host, list,
 };
 use quorate_vendor_http::http::{
-    ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, FieldError, QueryPairs,
-    RequestLimit, typed_field,
+    ApiClient, ApiDialect, ApiRefusal, ApiRequestLimit, ApiTimeouts, FieldError, HttpRequest,
+    QueryPairs, typed_field,
 };
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -125,8 +125,8 @@ impl VendorApi for GoogleApi {
     }
 
     /// 1,500 a minute.
-    fn rate_limit<'a>(_: &ApiRequest<'a>) -> Option<RequestLimit<'a>> {
-        Some(RequestLimit::of_all(1_500, Duration::from_millis(40)))
+    fn rate_limit<'a>(_: &HttpRequest<'a>) -> Option<ApiRequestLimit<'a>> {
+        Some(ApiRequestLimit::of_all(1_500, Duration::from_millis(40)))
     }
 
     async fn account(cloud: &CloudAdapter<Self>) -> Result<Option<String>, ApiError> {
@@ -179,7 +179,7 @@ impl VendorApi for GoogleApi {
     async fn delete_object(
         cloud: &CloudAdapter<Self>,
         of: &ApiCollection,
-        object: &ApiObject,
+        object: &CloudObject,
     ) -> Result<Value, ApiError> {
         match *of {
             Self::FIREWALLS => firewalls::delete_firewall(cloud, object).await,
@@ -249,20 +249,20 @@ impl VendorApi for GoogleApi {
         label_map
     }
 
-    fn machine(machine: &ApiObject) -> Result<MachineView, FieldError> {
+    fn machine(machine: &CloudObject) -> Result<MachineView, FieldError> {
         machines::view(machine)
     }
 
-    fn power(machine: &ApiObject) -> Result<MachinePower, FieldError> {
+    fn power(machine: &CloudObject) -> Result<PowerOptions, FieldError> {
         power::of(machine)
     }
 
-    fn network_cidr(network: &ApiObject) -> Result<String, FieldError> {
+    fn network_cidr(network: &CloudObject) -> Result<String, FieldError> {
         let range = network.read::<Subnet>()?.ip_cidr_range;
         range.ok_or_else(|| FieldError::missing("ipCidrRange").of(&network.name))
     }
 
-    fn rules(firewall: &ApiObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
+    fn rules(firewall: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
         firewall_rules::rules(firewall)
     }
 
@@ -307,7 +307,7 @@ impl VendorApi for GoogleApi {
     /// Nothing of a network can be changed: a missing subnet is made by another creation.
     async fn network_changes(
         _: &CloudAdapter<Self>,
-        _: &ApiObject,
+        _: &CloudObject,
         _: DesiredObject<'_>,
         _: &str,
         _: Ipv4Net,
@@ -317,7 +317,7 @@ impl VendorApi for GoogleApi {
 
     async fn firewall_changes(
         cloud: &CloudAdapter<Self>,
-        firewall: &ApiObject,
+        firewall: &CloudObject,
         wanted: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> Result<Vec<ApiChange>, ApiError> {
@@ -327,7 +327,7 @@ impl VendorApi for GoogleApi {
 
     fn role_change(
         _: &Owner,
-        machine: &ApiObject,
+        machine: &CloudObject,
         firewall: &ResourceId,
         member: bool,
     ) -> Result<Option<ApiChange>, FieldError> {
@@ -338,7 +338,7 @@ impl VendorApi for GoogleApi {
     async fn in_use(
         cloud: &CloudAdapter<Self>,
         of: &ApiCollection,
-        object: &ApiObject,
+        object: &CloudObject,
     ) -> Result<bool, ApiError> {
         let network: &str = typed_field(&object.body, "network")?;
         let mut has_machines = false;

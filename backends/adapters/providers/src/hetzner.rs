@@ -21,8 +21,8 @@ pub(crate) use prices::list_prices;
 
 use crate::access::VendorAccess;
 use crate::cloud::{
-    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
+    ApiChange, ApiCollection, CloudAdapter, CloudObject, DesiredObject, FirewallRule, ImageOffer,
+    LabelMap, MachineOrder, MachineTypeOffer, MachineView, ObjectFilter, PowerOptions, VendorApi,
 };
 use ipnet::Ipv4Net;
 use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance, labels};
@@ -30,8 +30,8 @@ use quorate_model::call::ApiError;
 use quorate_model::resource::{Resource, ResourceId};
 use quorate_vendor_http::hetzner::{DIALECT, ENDPOINT, failed_action, token};
 use quorate_vendor_http::http::{
-    ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, FieldError, QueryPairs,
-    RequestLimit, token_client,
+    ApiClient, ApiDialect, ApiRefusal, ApiRequestLimit, ApiTimeouts, FieldError, HttpRequest,
+    QueryPairs, token_client,
 };
 use reqwest::Method;
 use responses::{Application, Firewall, Network};
@@ -88,8 +88,8 @@ impl VendorApi for HetznerApi {
     }
 
     /// A project has 3,600 requests, and earns one each second. Three quarters are left to other programs.
-    fn rate_limit<'a>(_: &ApiRequest<'a>) -> Option<RequestLimit<'a>> {
-        Some(RequestLimit::of_all(900, Duration::from_secs(1)))
+    fn rate_limit<'a>(_: &HttpRequest<'a>) -> Option<ApiRequestLimit<'a>> {
+        Some(ApiRequestLimit::of_all(900, Duration::from_secs(1)))
     }
 
     fn queries(_: &ApiCollection, owner: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {
@@ -113,27 +113,27 @@ impl VendorApi for HetznerApi {
         serde_json::from_value(body["labels"].clone()).unwrap_or_default()
     }
 
-    fn check_listed(of: &ApiCollection, object: &ApiObject) -> Result<(), FieldError> {
+    fn check_listed(of: &ApiCollection, object: &CloudObject) -> Result<(), FieldError> {
         responses::check(of, object)
     }
 
-    fn machine(server: &ApiObject) -> Result<MachineView, FieldError> {
+    fn machine(server: &CloudObject) -> Result<MachineView, FieldError> {
         servers::view(server)
     }
 
-    fn power(server: &ApiObject) -> Result<MachinePower, FieldError> {
+    fn power(server: &CloudObject) -> Result<PowerOptions, FieldError> {
         servers::power(server)
     }
 
-    fn network_cidr(network: &ApiObject) -> Result<String, FieldError> {
+    fn network_cidr(network: &CloudObject) -> Result<String, FieldError> {
         Ok(network.read::<Network>()?.ip_range)
     }
 
-    fn machine_cidr(network: &ApiObject) -> Result<String, FieldError> {
+    fn machine_cidr(network: &CloudObject) -> Result<String, FieldError> {
         networks::subnet_range(network)
     }
 
-    fn rules(firewall: &ApiObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
+    fn rules(firewall: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
         firewalls::rules(firewall)
     }
 
@@ -187,7 +187,7 @@ impl VendorApi for HetznerApi {
 
     async fn network_changes(
         cloud: &CloudAdapter<Self>,
-        network: &ApiObject,
+        network: &CloudObject,
         wanted: DesiredObject<'_>,
         region: &str,
         cidr: Ipv4Net,
@@ -197,7 +197,7 @@ impl VendorApi for HetznerApi {
 
     async fn firewall_changes(
         cloud: &CloudAdapter<Self>,
-        firewall: &ApiObject,
+        firewall: &CloudObject,
         wanted: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> Result<Vec<ApiChange>, ApiError> {
@@ -206,7 +206,7 @@ impl VendorApi for HetznerApi {
 
     fn role_change(
         _: &Owner,
-        server: &ApiObject,
+        server: &CloudObject,
         firewall: &ResourceId,
         member: bool,
     ) -> Result<Option<ApiChange>, FieldError> {
@@ -217,7 +217,7 @@ impl VendorApi for HetznerApi {
     async fn in_use(
         _: &CloudAdapter<Self>,
         of: &ApiCollection,
-        object: &ApiObject,
+        object: &CloudObject,
     ) -> Result<bool, ApiError> {
         let holds = |to: &Application| to.server.is_some() || !to.applied_to_resources.is_empty();
         Ok(match *of {
@@ -227,7 +227,7 @@ impl VendorApi for HetznerApi {
         })
     }
 
-    fn detach_firewall(firewall: &ApiObject) -> Result<Vec<ApiChange>, FieldError> {
+    fn detach_firewall(firewall: &CloudObject) -> Result<Vec<ApiChange>, FieldError> {
         Ok(Vec::from_iter(firewalls::release(firewall)?))
     }
 
@@ -242,7 +242,7 @@ fn of_cluster(owner: &Owner) -> String {
     format!("{}=={uid:016x},{}=={cluster}", labels::UID, labels::CLUSTER)
 }
 
-fn action(of: &ApiCollection, object: &ApiObject, name: &str, body: Value) -> ApiChange {
+fn action(of: &ApiCollection, object: &CloudObject, name: &str, body: Value) -> ApiChange {
     ApiChange {
         method: Method::POST,
         path: format!("{}/{}/actions/{name}", of.path, object.id),
@@ -252,7 +252,7 @@ fn action(of: &ApiCollection, object: &ApiObject, name: &str, body: Value) -> Ap
 
 fn label_change(
     of: &ApiCollection,
-    object: &ApiObject,
+    object: &CloudObject,
     wanted: DesiredObject<'_>,
 ) -> Option<ApiChange> {
     (object.all_labels != *wanted.labels).then(|| ApiChange {

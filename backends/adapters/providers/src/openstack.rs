@@ -25,8 +25,8 @@ mod tests;
 
 use crate::access::VendorAccess;
 use crate::cloud::{
-    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter, VendorApi,
+    ApiChange, ApiCollection, CloudAdapter, CloudObject, DesiredObject, FirewallRule, ImageOffer,
+    LabelMap, MachineOrder, MachineTypeOffer, MachineView, ObjectFilter, PowerOptions, VendorApi,
 };
 use account::Account;
 use dependents::DEPENDENTS;
@@ -38,8 +38,8 @@ use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance, labels
 use quorate_model::call::ApiError;
 use quorate_model::resource::{Resource, ResourceId};
 use quorate_vendor_http::http::{
-    ApiClient, ApiDialect, ApiRequest, ApiTimeouts, Authorize, FieldError, QueryPairs,
-    RequestLimit, typed, typed_field,
+    ApiClient, ApiDialect, ApiRequestLimit, ApiTimeouts, Authorize, FieldError, HttpRequest,
+    QueryPairs, typed, typed_field,
 };
 use reqwest::Method;
 use responses::Server;
@@ -124,7 +124,7 @@ impl VendorApi for OpenStackApi {
     }
 
     /// Each cloud has its own limits, most have none.
-    fn rate_limit<'a>(_: &ApiRequest<'a>) -> Option<RequestLimit<'a>> {
+    fn rate_limit<'a>(_: &HttpRequest<'a>) -> Option<ApiRequestLimit<'a>> {
         None
     }
 
@@ -192,7 +192,7 @@ impl VendorApi for OpenStackApi {
     async fn delete_object(
         cloud: &CloudAdapter<Self>,
         of: &ApiCollection,
-        object: &ApiObject,
+        object: &CloudObject,
     ) -> Result<Value, ApiError> {
         match *of {
             Self::MACHINES => machines::delete(cloud, object).await,
@@ -247,7 +247,7 @@ impl VendorApi for OpenStackApi {
     }
 
     /// Without its labels an object would look like one of somebody else.
-    fn check_listed(of: &ApiCollection, object: &ApiObject) -> Result<(), FieldError> {
+    fn check_listed(of: &ApiCollection, object: &CloudObject) -> Result<(), FieldError> {
         match *of {
             Self::MACHINES => typed_field::<LabelMap>(&object.body, "metadata").map(drop),
             _ if DEPENDENTS.contains(of) => Ok(()),
@@ -255,19 +255,19 @@ impl VendorApi for OpenStackApi {
         }
     }
 
-    fn machine(server: &ApiObject) -> Result<MachineView, FieldError> {
+    fn machine(server: &CloudObject) -> Result<MachineView, FieldError> {
         machines::view(server)
     }
 
-    fn power(server: &ApiObject) -> Result<MachinePower, FieldError> {
+    fn power(server: &CloudObject) -> Result<PowerOptions, FieldError> {
         Ok(power::of(&server.read()?))
     }
 
-    fn network_cidr(network: &ApiObject) -> Result<String, FieldError> {
+    fn network_cidr(network: &CloudObject) -> Result<String, FieldError> {
         networks::cidr(network)
     }
 
-    fn rules(group: &ApiObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
+    fn rules(group: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
         groups::rules(group)
     }
 
@@ -314,7 +314,7 @@ impl VendorApi for OpenStackApi {
 
     async fn network_changes(
         _: &CloudAdapter<Self>,
-        network: &ApiObject,
+        network: &CloudObject,
         wanted: DesiredObject<'_>,
         _: &str,
         _: Ipv4Net,
@@ -330,7 +330,7 @@ impl VendorApi for OpenStackApi {
 
     async fn firewall_changes(
         _: &CloudAdapter<Self>,
-        group: &ApiObject,
+        group: &CloudObject,
         wanted: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> Result<Vec<ApiChange>, ApiError> {
@@ -340,7 +340,7 @@ impl VendorApi for OpenStackApi {
     /// Nova shows the groups of a server by name, and changes them at all its ports.
     fn role_change(
         _: &Owner,
-        server: &ApiObject,
+        server: &CloudObject,
         firewall: &ResourceId,
         member: bool,
     ) -> Result<Option<ApiChange>, FieldError> {
@@ -364,12 +364,12 @@ impl VendorApi for OpenStackApi {
     async fn in_use(
         cloud: &CloudAdapter<Self>,
         _: &ApiCollection,
-        object: &ApiObject,
+        object: &CloudObject,
     ) -> Result<bool, ApiError> {
         let labels = object.ownership.as_ref();
         let region = labels::region_of(&labels.expect("it was found by its labels").id);
         let machines = cloud.search(&Self::MACHINES, ObjectFilter::Ours).await?;
-        let here = |machine: &ApiObject| {
+        let here = |machine: &CloudObject| {
             let place = machine.all_labels.get(labels::REGION);
             place.is_some_and(|place| place == region)
         };

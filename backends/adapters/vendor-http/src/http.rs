@@ -3,7 +3,7 @@
 //!
 //! An [`ApiDialect`] holds the differences between vendors: refusals, pages and the meaning of
 //! codes. An [`Authorize`] proves who sends a request. The client knows no vendor, and does not retry. It
-//! waits only for a request's turn, where the vendor limits their rate ([`RequestLimit`]).
+//! waits only for a request's turn, where the vendor limits their rate ([`ApiRequestLimit`]).
 
 mod authorize;
 mod endpoint;
@@ -26,10 +26,10 @@ pub use error_class::{ApiRefusal, RefusalMeaning, unless_missing};
 pub use fetched_token::{ExpiringToken, FetchedToken, TokenSource};
 pub use fixed_token::token_client;
 pub use rate_limit::{ApiRateLimit, RateLimitReset};
-pub use request::{ApiBody, ApiRequest};
+pub use request::{ApiBody, HttpRequest};
 pub use response_format::ResponseFormat;
 pub use send::ApiResponse;
-pub use turns::RequestLimit;
+pub use turns::ApiRequestLimit;
 pub use typed::{FieldError, Identified, Named, from_text, or_empty, typed, typed_field};
 
 use endpoint::check_endpoint;
@@ -50,7 +50,7 @@ use turns::RequestTurns;
 pub type QueryPairs = Vec<(String, String)>;
 
 /// Finds the rate limit that counts a request; `None` if none is known.
-pub type LimitOfRequest = for<'a> fn(&ApiRequest<'a>) -> Option<RequestLimit<'a>>;
+pub type LimitOfRequest = for<'a> fn(&HttpRequest<'a>) -> Option<ApiRequestLimit<'a>>;
 
 /// More pages than any list of one cluster has: stops an API that never sends a last page.
 const PAGES_MAX: usize = 1_000;
@@ -218,9 +218,9 @@ impl ApiClient {
     }
 
     async fn read(&self, path: &str, query: &[(String, String)]) -> Result<Value, ApiError> {
-        let request = ApiRequest {
+        let request = HttpRequest {
             query,
-            ..ApiRequest::read(path)
+            ..HttpRequest::read(path)
         };
         Ok(self.send(request).await?.body)
     }
@@ -272,9 +272,9 @@ impl ApiClient {
         body: Option<&Value>,
     ) -> Result<Value, ApiError> {
         assert_ne!(method, Method::GET, "reading changes nothing");
-        let request = ApiRequest {
+        let request = HttpRequest {
             body: body.map_or(ApiBody::Empty, ApiBody::Json),
-            ..ApiRequest::change(method, path)
+            ..HttpRequest::change(method, path)
         };
         Ok(self.send(request).await?.body)
     }
@@ -288,4 +288,3 @@ impl ApiClient {
         ApiError::new(class, self.redact(&format!("{about}: {refusal}")))
     }
 }
-

@@ -6,7 +6,7 @@ use crate::ping::Pinger;
 use crate::situation::Situation;
 use crate::system::{ErrorLog, Stored, list};
 use crate::{endpoints, evictions, leaders, services, tunnels};
-use quorate_failover::{FailoverAgent, MachineState, TICK_MS};
+use quorate_failover::{FailoverAgent, PeerHealth, TICK_MS};
 use quorate_hosts::{Relays, tunnel_address};
 use quorate_model::graph::FAILOVER_PORT;
 use std::collections::{BTreeMap, BTreeSet};
@@ -185,7 +185,7 @@ impl Driver {
         }
         let has_loss = !self.lost.is_empty();
         self.withdrawn_by_others
-            .retain(|from, _| has_loss && agent.state_of(*from) == MachineState::Answers);
+            .retain(|from, _| has_loss && agent.state_of(*from) == PeerHealth::Answers);
         update(&self.situation, self.find_situation());
         update(&self.relays, agent.detours().collect());
         update(&self.dead_ends, self.find_dead_ends());
@@ -201,8 +201,8 @@ impl Driver {
         // Each change costs the API server a round of lists. Without a loss, a late ping decides nothing.
         let state = |it| match self.lost.is_empty() {
             false => agent.state_of(it),
-            true if is_new || silent.contains(&it) => MachineState::Unknown,
-            true => MachineState::Answers,
+            true if is_new || silent.contains(&it) => PeerHealth::Unknown,
+            true => PeerHealth::Answers,
         };
         let machines = self.peers().chain([self.stored.settings.address]);
         let states = machines.map(|it| (it, state(it).avoided_if(avoided.contains(&it))));
@@ -229,7 +229,7 @@ impl Driver {
             let lists = self.withdrawn_by_others.values().chain([&own]);
             let pods = lists.filter_map(|it| it.get(machine)).flatten();
             ends.lost.extend(pods.clone().chain([machine]));
-            if self.agent.state_of(*machine) == MachineState::Gone {
+            if self.agent.state_of(*machine) == PeerHealth::Gone {
                 // A pod in the host's network has the address of everything else there, such as etcd or Ceph.
                 ends.gone_pods.extend(pods.filter(|pod| *pod != machine));
                 ends.gone_machines.insert(*machine);

@@ -17,7 +17,7 @@ use crate::writes::{PatchSequence, Writer};
 use changes::{ClusterLists, PodRef};
 use k8s_openapi::api::core::v1::Node;
 use kube::Client;
-use quorate_failover::MachineState;
+use quorate_failover::PeerHealth;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::io;
@@ -69,7 +69,7 @@ pub(crate) async fn keep(
         let avoids = witness
             .situation
             .borrow()
-            .has(|it| it == MachineState::Avoided);
+            .has(|it| it == PeerHealth::Avoided);
         pause = match had_work {
             Some(true) => FIRST_PAUSE,
             Some(false) | None if avoids => AVOIDING_PAUSE,
@@ -117,7 +117,7 @@ impl Witness {
 
     /// Returns whether any witness had something to do.
     async fn round(&mut self) -> io::Result<bool> {
-        let withdraws = |it: MachineState| it.is_lost() || it == MachineState::Avoided;
+        let withdraws = |it: PeerHealth| it.is_lost() || it == PeerHealth::Avoided;
         let client = self.client.take();
         if self.situation.borrow_and_update().has(withdraws) {
             INTENT.record()?;
@@ -176,9 +176,9 @@ impl Witness {
         let now = self.situation.borrow().clone();
         let state = |node: Ipv4Addr| now.state_of(Some(node));
         self.marked
-            .retain(|_, node| state(*node) >= MachineState::Unknown);
+            .retain(|_, node| state(*node) >= PeerHealth::Unknown);
         let pods = pods.iter().filter(|it| {
-            state(it.node) == MachineState::Gone
+            state(it.node) == PeerHealth::Gone
                 && now.is_work_of(self.own, it.uid)
                 && !self.marked.contains_key(it.uid)
         });

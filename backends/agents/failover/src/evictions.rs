@@ -6,7 +6,7 @@ use crate::system::{ErrorLog, Stored};
 use http::Method;
 use k8s_openapi::api::core::v1::{Node, Pod, Toleration, Volume};
 use kube::ResourceExt as _;
-use quorate_failover::{MachineState, SeenNode, nodes_to_evict};
+use quorate_failover::{PeerHealth, SeenNode, nodes_to_evict};
 use serde_json::json;
 use std::convert::Infallible;
 use std::io;
@@ -27,7 +27,7 @@ pub(crate) async fn keep(
         tokio::time::sleep(INTERVAL).await;
         let (evicts, now) = (stored.borrow().duties.evicts, situation.borrow().clone());
         if let Some(toleration) = evicts
-            && now.has(|it| it == MachineState::Gone)
+            && now.has(|it| it == PeerHealth::Gone)
         {
             errors.check("evict pods", round(own, &now, toleration).await);
         }

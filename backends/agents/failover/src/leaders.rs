@@ -21,7 +21,7 @@ use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::{Client, ResourceExt as _};
 use leases::LeaseWatch;
-use quorate_failover::{MachineState, SeenNode, nodes_to_evict};
+use quorate_failover::{PeerHealth, SeenNode, nodes_to_evict};
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::io;
@@ -118,7 +118,7 @@ impl Witness {
         evicts: Option<u64>,
     ) -> io::Result<()> {
         let client = self.client.take();
-        if !situation.borrow().has(MachineState::is_lost) {
+        if !situation.borrow().has(PeerHealth::is_lost) {
             self.withdrawn.send_replace(WithdrawnPods::new());
             self.leases = LeaseWatch::default();
             if !INTENT.exists() {
@@ -142,12 +142,12 @@ impl Witness {
         self.failovers = primaries::failovers(&pods, &addresses, &now, self.own);
         let mut result = taints::remove(&client, &nodes, &now).await.and(marked);
         let expired = self.leases.expired();
-        if !expired.is_empty() && now.has(|it| it == MachineState::Gone) {
+        if !expired.is_empty() && now.has(|it| it == PeerHealth::Gone) {
             self.await_etcd(&client).await;
         }
         for lease in expired {
             let now = situation.borrow().clone();
-            if now.has(|it| it == MachineState::Gone) {
+            if now.has(|it| it == PeerHealth::Gone) {
                 match hand_over(&client, &lease, &nodes, &now, evicts).await {
                     Ok(()) => self.leases.finish(&lease),
                     Err(error) => result = Err(error),
@@ -196,7 +196,7 @@ impl Witness {
             if let Some(address) = address.filter(|_| state.is_lost()) {
                 withdrawn.entry(node).or_default().insert(address);
             }
-            if state == MachineState::Gone && is_ready(pod) {
+            if state == PeerHealth::Gone && is_ready(pod) {
                 let [namespace, uid] = [pod.namespace(), pod.uid()].map(Option::unwrap_or_default);
                 let patch = not_ready(&namespace, &pod.name_any(), &uid);
                 pending.push((now.is_work_of(self.own, &uid), vec![patch]));
@@ -238,13 +238,13 @@ fn handover(pod: &Pod, nodes: &[Node], now: &Situation, evicts: Option<u64>) -> 
     // The expired Lease stands in for Kubernetes' own verdict on the node.
     let seen = nodes.iter().filter_map(|it| evictions::seen(it, now));
     let seen = seen.map(|it| SeenNode {
-        is_unreachable: it.is_unreachable || it.state == MachineState::Gone,
+        is_unreachable: it.is_unreachable || it.state == PeerHealth::Gone,
         ..it
     });
     let (seen, node): (Vec<_>, _) = (seen.collect(), node_of(pod).unwrap_or_default());
     let is_gone = seen
         .iter()
-        .any(|it| it.node == node && it.state == MachineState::Gone);
+        .any(|it| it.node == node && it.state == PeerHealth::Gone);
     if evicts.is_some_and(|it| is_stateless(pod, it)) && nodes_to_evict(&seen).contains(&node) {
         Handover::EvictAndRelease
     } else if is_gone
@@ -283,7 +283,7 @@ async fn hand_over(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use MachineState::{Answers, Gone, Lost};
+    use PeerHealth::{Answers, Gone, Lost};
     use serde_json::{Value, from_value, json};
     use std::io::{Read as _, Write as _};
     use std::sync::mpsc;

@@ -1,6 +1,6 @@
 //! What a witness knows of all machines, and how the witnesses share their work without a leader.
 
-use quorate_failover::MachineState;
+use quorate_failover::PeerHealth;
 use quorate_model::random::hash_name;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -13,23 +13,23 @@ const STALL: Duration = Duration::from_millis(900);
 /// It is empty while all machines answer and none is avoided, and on a machine that is no witness.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Situation {
-    pub(crate) states: BTreeMap<Ipv4Addr, MachineState>,
+    pub(crate) states: BTreeMap<Ipv4Addr, PeerHealth>,
     /// Those that share the work, this one among them.
     pub(crate) witnesses: Vec<Ipv4Addr>,
 }
 
 impl Situation {
     /// Whether any machine is in such a state.
-    pub(crate) fn has(&self, test: impl Fn(MachineState) -> bool) -> bool {
+    pub(crate) fn has(&self, test: impl Fn(PeerHealth) -> bool) -> bool {
         self.states.values().any(|it| test(*it))
     }
 
     /// The state of a machine, or of a node without a known address.
-    pub(crate) fn state_of(&self, machine: Option<Ipv4Addr>) -> MachineState {
+    pub(crate) fn state_of(&self, machine: Option<Ipv4Addr>) -> PeerHealth {
         match machine.and_then(|it| self.states.get(&it)) {
             Some(state) => *state,
-            None if self.states.is_empty() => MachineState::Answers,
-            None => MachineState::Unknown,
+            None if self.states.is_empty() => PeerHealth::Answers,
+            None => PeerHealth::Unknown,
         }
     }
 

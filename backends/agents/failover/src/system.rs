@@ -1,6 +1,6 @@
 //! Files and programs of the machine, and the agent's log.
 
-use quorate_failover::AgentSettings;
+use quorate_failover::FailoverSettings;
 use quorate_hosts::MeshRoutes;
 use quorate_model::resource::AgentDuties;
 use std::io;
@@ -20,7 +20,7 @@ const PROGRAM_LIMIT: Duration = Duration::from_secs(30);
 /// What Quorate has stored on the machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Stored {
-    pub(crate) settings: AgentSettings,
+    pub(crate) settings: FailoverSettings,
     pub(crate) duties: AgentDuties,
     pub(crate) routes: MeshRoutes,
 }
@@ -30,7 +30,7 @@ impl Stored {
         #[derive(serde::Deserialize)]
         struct Spec {
             #[serde(flatten)]
-            settings: AgentSettings,
+            settings: FailoverSettings,
             #[serde(default)]
             duties: AgentDuties,
         }

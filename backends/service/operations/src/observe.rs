@@ -54,7 +54,7 @@ pub fn require_logins(
     messages: Messages,
 ) -> Result<(), OperationError> {
     let seen = engine.observation().expect("the world was observed");
-    let refused = seen.silent_providers().filter(|(name, error)| {
+    let refused = seen.unreachable_providers().filter(|(name, error)| {
         error.class == ErrorClass::Auth && !world.safeguards.lost_providers.contains(*name)
     });
     let problem = |(name, error): (&str, &ApiError)| PreflightProblem {

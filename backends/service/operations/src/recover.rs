@@ -20,7 +20,7 @@ use crate::{runtime, snapshot_folder, state};
 use choice::BackupRequest;
 use error::RecoverError;
 use progress::RecoveryProgress;
-use quorate_backup::{BackupBucket, BackupCopy, OpenedBackup};
+use quorate_backup::{BackupBucket, OpenedBackup, StoredBackup};
 use quorate_bucket::BucketUrl;
 use quorate_cluster::{
     ClusterAuthorities, EncryptionKeys, RestoreProgress, StoredSnapshot, check_keys,
@@ -97,7 +97,7 @@ pub fn recover(
         begun => {
             // A recovery that has begun has given the state an identity of its own.
             let uid = known.uid.filter(|_| begun.is_none());
-            let BackupCopy { uid, name } = choose(options, manifest, uid)?;
+            let StoredBackup { uid, name } = choose(options, manifest, uid)?;
             RecoveryProgress {
                 snapshot: name,
                 uid,
@@ -185,7 +185,7 @@ fn choose(
     options: &RecoverOptions,
     manifest: &Manifest,
     known: Option<u64>,
-) -> Result<BackupCopy, RecoverError> {
+) -> Result<StoredBackup, RecoverError> {
     let all = runtime::block_on(bucket(options, manifest)?.list());
     let wish = BackupRequest {
         cluster: &manifest.metadata.name,
@@ -209,7 +209,7 @@ fn fetch(
     options: &RecoverOptions,
     manifest: &Manifest,
     dir: &Path,
-    backup: &BackupCopy,
+    backup: &StoredBackup,
 ) -> Result<FetchedBackup, RecoverError> {
     let name = &backup.name;
     let given = options.encryption_keys.as_deref().map(restore::read_keys);

@@ -14,7 +14,7 @@ use std::time::Duration;
 use tokio::sync::Mutex;
 
 /// How long a member may take to answer.
-const ANSWER_TIMEOUT: Duration = Duration::from_millis(400);
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(400);
 
 /// The largest status of a member, in bytes. A real one has some hundred.
 const STATUS_MAX: usize = 64 << 10;
@@ -102,7 +102,7 @@ impl<R: JobRunner + 'static> SshObserver<R> {
         let client = reqwest::Client::builder()
             .tls_backend_preconfigured(config)
             .unix_socket(tunnel.socket())
-            .timeout(ANSWER_TIMEOUT)
+            .timeout(RESPONSE_TIMEOUT)
             .build()?;
         Ok(WatcherConnection {
             _tunnel: tunnel,

@@ -3,7 +3,7 @@
 use super::notes::Notes;
 use crate::calendar;
 use crate::terminal;
-use quorate_model::call::{AuthorityStage, CertificateAge, CertificateReport};
+use quorate_model::call::{CaRotationStage, CertificateAge, CertificateReport};
 use quorate_model::observation::Observation;
 use quorate_model::resource::ResourceId;
 use quorate_pages::PageTable;
@@ -55,7 +55,7 @@ pub(super) fn note(notes: &mut Notes, seen: &Observation) {
         }
     }
     let mut cas = reports().filter_map(|it| it.authorities);
-    if cas.any(|it| it.stage != AuthorityStage::Alone) {
+    if cas.any(|it| it.stage != CaRotationStage::Alone) {
         notes
             .warnings
             .push("A CA rotation is in progress.".to_owned());
@@ -94,7 +94,7 @@ pub(super) fn ca_text(seen: &Observation) -> String {
     };
     let end = calendar::minute(expires_s.saturating_mul(1_000));
     let mut stages = reports.map(|report| report.stage);
-    let also = match stages.any(|stage| stage != AuthorityStage::Alone) {
+    let also = match stages.any(|stage| stage != CaRotationStage::Alone) {
         true => ", and are being rotated",
         false => "",
     };
@@ -104,23 +104,23 @@ pub(super) fn ca_text(seen: &Observation) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_model::call::{AuthorityReport, MachineReport};
+    use quorate_model::call::{CaReport, MachineReport};
 
     #[test]
     fn authorities_have_the_end_of_the_first_one() {
         let mut seen = Observation::default();
         assert_eq!(ca_text(&seen), "");
         for (machine, expires_s, stage, also) in [
-            ("shop/cp/1", 1_861_920_000, AuthorityStage::Alone, "."),
+            ("shop/cp/1", 1_861_920_000, CaRotationStage::Alone, "."),
             (
                 "shop/cp/2",
                 1_961_920_000,
-                AuthorityStage::Used,
+                CaRotationStage::Used,
                 ", and are being rotated.",
             ),
         ] {
             let report = MachineReport {
-                authorities: Some(AuthorityReport {
+                authorities: Some(CaReport {
                     issued_s: 0,
                     expires_s,
                     age: CertificateAge::Fresh,

@@ -6,13 +6,13 @@ use quorate_manifest::text::plain;
 use quorate_model::call::{DataView, VolumeSystem};
 use quorate_model::observation::Observation;
 use quorate_model::resource::ResourceId;
-use quorate_reconcile::copies::{Copies, describe_volume};
+use quorate_reconcile::data_guard::{DataGuard, describe_volume};
 use quorate_reconcile::quorum::FailureTolerance;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Adds nothing if the cluster was not observed.
 pub(super) fn note(notes: &mut Notes, seen: &Observation) {
-    let Some((cluster, copies)) = seen.cluster().zip(Copies::observed(seen)) else {
+    let Some((cluster, copies)) = seen.cluster().zip(DataGuard::observed(seen)) else {
         return;
     };
     let data = copies.data();
@@ -103,7 +103,7 @@ fn awaited_proof(seen: &Observation, machine: &ResourceId) -> String {
 
 /// A note for the end of `apply`, if a volume lacks copies.
 pub(crate) fn degraded(seen: &Observation) -> String {
-    let tolerance = Copies::observed(seen).and_then(|copies| copies.tolerance());
+    let tolerance = DataGuard::observed(seen).and_then(|copies| copies.tolerance());
     let degraded = tolerance.filter(|tolerance| tolerance.good < tolerance.wanted);
     degraded.map_or_else(String::new, |tolerance| {
         let words = tolerance.in_words();

@@ -3,7 +3,7 @@
 use super::notes::Notes;
 use quorate_manifest::manifest::{Domain, Role};
 use quorate_manifest::text::list_names;
-use quorate_model::call::{CopyState, DataView, VolumeSystem};
+use quorate_model::call::{DataView, VolumeReplicaState, VolumeSystem};
 use quorate_model::storage::MONITOR_REST;
 use quorate_model::topology::Topology;
 use quorate_operations::restore::restore_limit;
@@ -55,7 +55,7 @@ fn crowded_monitors(topology: &Topology, data: &DataView) -> Option<String> {
     let members = monitors
         .copies
         .iter()
-        .filter(|it| it.state != CopyState::Rebuilding);
+        .filter(|it| it.state != VolumeReplicaState::Rebuilding);
     let places: Vec<_> = members
         .map(|it| topology.node(&it.machine).map(|node| node.domain(level)))
         .collect();

@@ -58,7 +58,7 @@ pub(super) fn text(status: &Status, standbys: &str, view: &View) -> String {
 fn notes(status: &Status, full: bool) -> Notes {
     let (seen, topology) = (&status.seen, &status.desired.topology);
     let mut notes = Notes::default();
-    for (name, error) in seen.silent_providers() {
+    for (name, error) in seen.unreachable_providers() {
         let problem = format!("provider {name} could not be observed: {error}");
         notes.problems.push(problem);
     }
@@ -92,7 +92,7 @@ fn notes(status: &Status, full: bool) -> Notes {
 /// The first line, after the cluster's name.
 fn verdict(status: &Status, notes: &Notes) -> String {
     let seen = &status.seen;
-    let is_blind = seen.silent_providers().next().is_some();
+    let is_blind = seen.unreachable_providers().next().is_some();
     let has_begun = !seen.history.created.is_empty()
         || !seen.history.prepared.is_empty()
         || seen.listed().next().is_some();

@@ -19,7 +19,7 @@ const ATTEMPT: u32 = 40;
 const PROVEN: u32 = 50;
 
 #[derive(Debug, Clone)]
-pub(super) struct Detour {
+pub(super) struct RelayRoute {
     pub(super) hub: Ipv4Addr,
     direct: PathWatch,
 }
@@ -27,7 +27,7 @@ pub(super) struct Detour {
 impl Peer {
     /// Whether the detours of others can lead to it through this machine. Not if it has just returned: the others
     /// will hear it themselves.
-    pub(super) fn takes_detours(&self) -> bool {
+    pub(super) fn uses_relays(&self) -> bool {
         self.has_tunnel && self.detour.is_none() && self.path.has_worked_for(PATIENCE)
     }
 }
@@ -47,14 +47,14 @@ impl FailoverAgent {
     }
 
     /// Begins and ends detours. Returns the tunnels to ping: at each tick, so that both ends return within one.
-    pub(super) fn review_detours(&mut self) -> Vec<Ipv4Addr> {
+    pub(super) fn review_relays(&mut self) -> Vec<Ipv4Addr> {
         let silences = self.peers.iter().map(|(at, it)| (*at, it.path.silence()));
         let silent = silences.filter(|(_, silence)| *silence >= PATIENCE);
-        let chosen = silent.map(|(to, silence)| (to, self.hub_for(to, silence)));
+        let chosen = silent.map(|(to, silence)| (to, self.relay_node_for(to, silence)));
         for (to, hub) in chosen.collect::<Vec<_>>() {
             let direct = PathWatch::default();
             let peer = self.peers.get_mut(&to).expect("it was just listed");
-            peer.detour = hub.map(|hub| Detour { hub, direct });
+            peer.detour = hub.map(|hub| RelayRoute { hub, direct });
         }
         let mut pings = Vec::new();
         for (address, peer) in &mut self.peers {
@@ -72,7 +72,7 @@ impl FailoverAgent {
         pings
     }
 
-    fn hub_for(&self, to: Ipv4Addr, silence: u32) -> Option<Ipv4Addr> {
+    fn relay_node_for(&self, to: Ipv4Addr, silence: u32) -> Option<Ipv4Addr> {
         if silence % (PATIENCE + ATTEMPT) < PATIENCE {
             return None;
         }

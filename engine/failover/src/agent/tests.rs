@@ -23,7 +23,7 @@ fn number(address: Ipv4Addr) -> u8 {
 impl Mesh {
     fn new(size: u8, witnesses: u8) -> Self {
         let agent = |own| {
-            let mut agent = FailoverAgent::new(AgentSettings {
+            let mut agent = FailoverAgent::new(FailoverSettings {
                 address: address(own),
                 witnesses: (0..witnesses).map(address).collect(),
                 hubs: (3..9).map(address).collect(),
@@ -149,7 +149,7 @@ fn a_provider_is_lost_for_the_majority_only_and_returns() {
     let mut mesh = Mesh::new(12, 3);
     mesh.cut(|a, b| a % 3 == 0 && b % 3 != 0);
     mesh.run(DETECTION_TICKS);
-    assert_eq!(mesh.agents[1].state_of(address(9)), MachineState::Lost);
+    assert_eq!(mesh.agents[1].state_of(address(9)), PeerHealth::Lost);
     mesh.always(300, |mesh| {
         mesh.lost(1) == [0, 3, 6, 9] && mesh.lost(0).is_empty() && mesh.has_no_detour()
     });
@@ -164,7 +164,7 @@ fn all_of_a_large_cluster_give_up_one_node_within_three_seconds() {
     mesh.cut(|a, _| a == 59);
     mesh.run(30);
     for agent in &mesh.agents[..59] {
-        assert_eq!(agent.state_of(address(59)), MachineState::Gone);
+        assert_eq!(agent.state_of(address(59)), PeerHealth::Gone);
     }
 }
 
@@ -197,7 +197,7 @@ fn connections_stay_while_somebody_reaches_the_machine() {
     mesh.cut(|a, b| a < 2 && b == 11);
     mesh.run(DETECTION_TICKS);
     mesh.always(200, |mesh| {
-        mesh.agents[0].state_of(address(11)) == MachineState::Lost
+        mesh.agents[0].state_of(address(11)) == PeerHealth::Lost
     });
 }
 

@@ -5,7 +5,7 @@ use super::source::ImportSource;
 use super::unknown::not_understood;
 use crate::metadata::Name;
 use crate::objects::Objects;
-use crate::service::Budget;
+use crate::service::PodDisruptionBudget;
 use crate::software::{is_requirement, recognize, traits};
 use quorate_manifest::manifest::WorkloadBudget;
 use quorate_manifest::units::Duration;
@@ -14,7 +14,7 @@ use quorate_model::call::DRAIN_TIMEOUT;
 /// A PodDisruptionBudget that selects the pods of a controller.
 pub(super) struct SourceBudget<'a> {
     name: &'a Name,
-    budget: &'a Budget,
+    budget: &'a PodDisruptionBudget,
     /// It selects the pods of other controllers, too.
     is_shared: bool,
     /// It has to be met in a failure, too, and not only in a drain.

@@ -1,7 +1,7 @@
 //! The controllers that become workloads, with their names and replicas.
 
 use crate::controller::{Autoscaler, Controller};
-use crate::metadata::{Name, Owner, OwnerKind};
+use crate::metadata::{Name, OwnerKind, OwnerReference};
 use crate::objects::Objects;
 use quorate_manifest::manifest::{Workload, WorkloadNeed};
 use quorate_placement::LabelSelector;
@@ -92,7 +92,11 @@ impl<'a> ImportSource<'a> {
 }
 
 /// Whether the owner of the object with this name is a controller in the files.
-pub(super) fn has_controller(objects: &Objects, name: &Name, owner: Option<&Owner>) -> bool {
+pub(super) fn has_controller(
+    objects: &Objects,
+    name: &Name,
+    owner: Option<&OwnerReference>,
+) -> bool {
     owner.is_some_and(|it| {
         objects
             .controllers

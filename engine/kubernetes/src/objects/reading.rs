@@ -12,10 +12,10 @@ use crate::limits::{LimitRange, Quota};
 use crate::metadata::{Name, Nothing, Object, OwnerKind};
 use crate::node::Node;
 use crate::pod::Pod;
-use crate::service::{Budget, Service};
+use crate::service::{PodDisruptionBudget, Service};
 use crate::stream::{RawObject, each_object};
 use crate::unknown::{Unknown, UnknownReason};
-use crate::volume::{Claim, StorageClass, Volume};
+use crate::volume::{Claim, PersistentVolume, StorageClass};
 use crate::webhook::{ApiService, Webhook};
 use serde_json::Value;
 use std::hash::{DefaultHasher, Hasher};
@@ -199,14 +199,14 @@ impl Objects {
                 self.controllers.insert((kind, name), controller);
             }
             Kind::Service => self.services.extend([Service::read(raw)?]),
-            Kind::PodDisruptionBudget => self.budgets.extend([Budget::read(raw)?]),
+            Kind::PodDisruptionBudget => self.budgets.extend([PodDisruptionBudget::read(raw)?]),
             Kind::HorizontalPodAutoscaler => self.autoscalers.extend([Autoscaler::read(raw)?]),
             Kind::ScaledObject => {
                 let (name, autoscaler) = Autoscaler::read_scaled_object(raw)?;
                 self.autoscalers.entry(name).or_insert(autoscaler);
             }
             Kind::PersistentVolumeClaim => self.claims.extend([Claim::read(raw, unknown)?]),
-            Kind::PersistentVolume => self.volumes.extend([Volume::read(raw, unknown)?]),
+            Kind::PersistentVolume => self.volumes.extend([PersistentVolume::read(raw, unknown)?]),
             Kind::StorageClass => self.storage_classes.extend([StorageClass::read(raw)?]),
             Kind::PriorityClass => self.priority_classes.extend([PriorityClass::read(raw)?]),
             Kind::LimitRange => self.limit_ranges.extend([LimitRange::read(raw)?]),

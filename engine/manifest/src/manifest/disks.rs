@@ -55,7 +55,7 @@ impl DiskRoom {
 
 /// Whether so many copies of so many bytes fit into places, given as the bytes of one and the number of
 /// such places. A place takes one copy of anything at most.
-pub fn copies_fit(data: u64, copies: u64, places: impl IntoIterator<Item = (u64, u64)>) -> bool {
+pub fn replicas_fit(data: u64, copies: u64, places: impl IntoIterator<Item = (u64, u64)>) -> bool {
     let usable = |(room, count): (u64, u64)| u128::from(room.min(data)) * u128::from(count);
     places.into_iter().map(usable).sum::<u128>() >= u128::from(data) * u128::from(copies)
 }

@@ -8,7 +8,7 @@ const BACKDATED_S: u64 = 600;
 
 /// What a node reports about the certificate authorities of Kubernetes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AuthorityReport {
+pub struct CaReport {
     /// When the newest ones that it has were issued, by which they are known. In seconds since the Unix
     /// epoch; in a simulated world, since its start.
     pub issued_s: u64,
@@ -17,13 +17,13 @@ pub struct AuthorityReport {
     /// Whether it is time to replace them.
     pub age: CertificateAge,
     /// What it does with the newest ones.
-    pub stage: AuthorityStage,
+    pub stage: CaRotationStage,
 }
 
 /// What a node does with new certificate authorities. Each stage includes those before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum AuthorityStage {
+pub enum CaRotationStage {
     /// It has them, or some of its processes trust them.
     Known,
     /// All of its processes trust them beside the old ones.
@@ -34,7 +34,7 @@ pub enum AuthorityStage {
     Alone,
 }
 
-impl AuthorityReport {
+impl CaReport {
     /// The report of a node with these authorities together, from the time at which the newest ones were
     /// issued. It is also time to replace them if the manifest wants later ones, as soon as that date has
     /// come.
@@ -42,7 +42,7 @@ impl AuthorityReport {
     pub fn new(
         issued_s: u64,
         all: CertificateReport,
-        stage: AuthorityStage,
+        stage: CaRotationStage,
         (wanted_after_s, now_s): (Option<u64>, u64),
     ) -> Self {
         let is_old = |after: u64| issued_s + BACKDATED_S < after && after <= now_s;
@@ -71,7 +71,7 @@ mod tests {
     fn authorities_are_due_in_time_or_when_the_manifest_wants_later_ones() {
         let age = |issued_s: u64, wanted_s: Option<u64>, now_s: u64| {
             let all = CertificateReport::new(issued_s, issued_s + 3_650 * DAY, now_s);
-            AuthorityReport::new(issued_s, all, AuthorityStage::Alone, (wanted_s, now_s)).age
+            CaReport::new(issued_s, all, CaRotationStage::Alone, (wanted_s, now_s)).age
         };
         for (issued, wanted, now, expected) in [
             (0, None, 2_400 * DAY, Fresh),

@@ -71,7 +71,7 @@ pub struct VolumeView {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unused: bool,
     /// Its copies, one for each machine at most, in order.
-    pub copies: Vec<CopyView>,
+    pub copies: Vec<VolumeReplicaView>,
 }
 
 /// What keeps a volume.
@@ -90,17 +90,17 @@ pub enum VolumeSystem {
 
 /// One copy of a volume.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CopyView {
+pub struct VolumeReplicaView {
     /// The machine on whose disk it is.
     pub machine: ResourceId,
     /// What it is worth.
-    pub state: CopyState,
+    pub state: VolumeReplicaState,
 }
 
 /// What a copy is worth.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum CopyState {
+pub enum VolumeReplicaState {
     /// It has every acknowledged write, and its node works.
     Good,
     /// Its node works, and the storage is filling it or is about to.

@@ -1,7 +1,7 @@
 //! What providers, machines and the cluster answer about themselves.
 
 use super::{
-    AuthorityReport, BlockingBudget, CertificateReport, ClusterCa, DataView, PodsView, StateSerial,
+    BlockingBudget, CaReport, CertificateReport, ClusterCa, DataView, PodsView, StateSerial,
 };
 use crate::mesh::MeshKey;
 use crate::resource::{Kind, NodeSettings, ResourceId};
@@ -96,7 +96,7 @@ pub struct MachineReport {
     pub certificates: Option<CertificateReport>,
     /// The certificate authorities that it trusts, if it is a node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub authorities: Option<AuthorityReport>,
+    pub authorities: Option<CaReport>,
     /// The maintenance that it waits for, if the manifest has a window for that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub maintenance: Option<MaintenanceReport>,

@@ -8,7 +8,7 @@ use std::net::Ipv4Addr;
 /// Two nodes behind different NATs, and the one that carries all their packets. All are indices of
 /// [`Topology::nodes`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct MeshHub {
+pub struct MeshRelayNode {
     /// The two; each pair is listed in both orders.
     pub between: [usize; 2],
     /// Their hub.
@@ -17,7 +17,7 @@ pub struct MeshHub {
 
 /// The hubs that the engine chooses for these nodes.
 #[must_use]
-pub fn mesh_hubs(topology: &Topology) -> Vec<MeshHub> {
+pub fn mesh_relay_nodes(topology: &Topology) -> Vec<MeshRelayNode> {
     let nodes = &topology.nodes;
     if !nodes.iter().any(|node| node.behind_nat) {
         return Vec::new();
@@ -30,10 +30,14 @@ pub fn mesh_hubs(topology: &Topology) -> Vec<MeshHub> {
         for tunnel in tunnels(&node.id, &table) {
             let hub = index[&table[&tunnel.machine].address];
             let reached = tunnel.allowed.iter().map(|network| index[&network.addr()]);
-            hubs.extend(reached.filter(|other| *other != hub).map(|other| MeshHub {
-                between: [at, other],
-                hub,
-            }));
+            hubs.extend(
+                reached
+                    .filter(|other| *other != hub)
+                    .map(|other| MeshRelayNode {
+                        between: [at, other],
+                        hub,
+                    }),
+            );
         }
     }
     hubs

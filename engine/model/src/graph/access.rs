@@ -2,7 +2,7 @@
 
 use super::API_PORT;
 use super::cluster_ports::{cluster_ports, has_api_balancer};
-use crate::resource::{MachineAccess, OpenPort, PacketFilter, ResourceSpec, RolePorts};
+use crate::resource::{HostFirewall, MachineAccess, OpenPort, ResourceSpec, RolePorts};
 use crate::topology::{Node, Topology};
 use quorate_manifest::manifest::{Firewall, LbKind, Manifest, NodePool, Protocol, Role};
 use quorate_manifest::units::PortRange;
@@ -20,17 +20,17 @@ pub(super) fn machine_access(topology: &Topology, node: &Node) -> MachineAccess 
         ..MachineAccess::default()
     };
     if !firewall.machines {
-        return without(PacketFilter::Off);
+        return without(HostFirewall::Off);
     }
     if topology.unfiltered.contains(&node.id) {
-        return without(PacketFilter::Later);
+        return without(HostFirewall::Later);
     }
     let mut ports = load_balancer_ports(manifest, pool);
     ports.extend(api_server_port(manifest, pool));
     // What else stands on the user's own servers stays open, unless the manifest has a firewall.
     let filter = match pool.hosts.is_empty() || manifest.spec.firewall.is_some() {
-        true => PacketFilter::Closed,
-        false => PacketFilter::Only(cluster_ports(manifest, pool)),
+        true => HostFirewall::Closed,
+        false => HostFirewall::Only(cluster_ports(manifest, pool)),
     };
     MachineAccess {
         ssh: firewall.ssh,
@@ -231,7 +231,7 @@ mod tests {
     fn machines_without_a_filter_of_ours_open_nothing() {
         let desired = with_balancers(json!([]), json!({"machines": false, "ports": [80]}));
         let access = access(&desired, "cp");
-        assert_eq!(access.filter, PacketFilter::Off);
+        assert_eq!(access.filter, HostFirewall::Off);
         assert_eq!(access.public_ports, []);
     }
 
@@ -243,7 +243,7 @@ mod tests {
             pool.hosts = from_value(json!([{"address": "192.0.2.17"}])).unwrap();
         }
         let closed = |desired: &Desired, pool| match access(desired, pool).filter {
-            PacketFilter::Only(all) => {
+            HostFirewall::Only(all) => {
                 let names = all.iter().map(|one| format!("{} {}", one.of, one.ports));
                 names.collect::<Vec<_>>()
             }

@@ -16,7 +16,7 @@ pub const FAILOVER_PORT: u16 = 7445;
 pub const SERVICES_PORT: u16 = 7446;
 
 /// Every agent that misses a machine asks all hubs, so there are few. With two, a region outlasts the loss of one.
-const HUBS_IN_A_REGION: usize = 2;
+const RELAY_NODES_IN_A_REGION: usize = 2;
 
 impl GraphBuilder<'_> {
     /// Adds an agent for each machine if the manifest has failover, and else where load balancers need one.
@@ -30,7 +30,7 @@ impl GraphBuilder<'_> {
         let witnesses = topology.with_role(Role::ControlPlane);
         let witnesses = addresses(witnesses.filter(|_| failover.is_some_and(|it| it.endpoints)));
         let hubs = addresses(
-            detour_hubs(topology)
+            failover_relay_nodes(topology)
                 .into_iter()
                 .map(|at| &topology.nodes[at]),
         );
@@ -111,7 +111,7 @@ fn addresses<'a>(nodes: impl Iterator<Item = &'a Node>) -> Vec<Ipv4Addr> {
 /// The machines through which detours may lead, as indices of [`Topology::nodes`]. Machines that stay come first.
 /// Among them load balancers do, and control planes come last, because etcd needs their network.
 #[must_use]
-pub fn detour_hubs(topology: &Topology) -> Vec<usize> {
+pub fn failover_relay_nodes(topology: &Topology) -> Vec<usize> {
     let spec = &topology.manifest.spec;
     if !spec.failover.is_some_and(|failover| failover.detours) {
         return Vec::new();
@@ -127,9 +127,9 @@ pub fn detour_hubs(topology: &Topology) -> Vec<usize> {
     };
     let mut regions = BTreeMap::<_, Vec<usize>>::new();
     let nodes = topology.nodes.iter().enumerate();
-    let may_be_hub =
+    let may_relay =
         |node: &Node| !node.behind_nat && spec.node_pools[node.pool].detour_hub != Some(false);
-    for (at, node) in nodes.filter(|(_, node)| may_be_hub(node)) {
+    for (at, node) in nodes.filter(|(_, node)| may_relay(node)) {
         regions
             .entry((&node.provider, &node.region))
             .or_default()
@@ -137,7 +137,7 @@ pub fn detour_hubs(topology: &Topology) -> Vec<usize> {
     }
     let fittest = |mut nodes: Vec<usize>| {
         nodes.sort_by_key(|at| unfitness(&topology.nodes[*at]));
-        nodes.into_iter().take(HUBS_IN_A_REGION)
+        nodes.into_iter().take(RELAY_NODES_IN_A_REGION)
     };
     regions.into_values().flat_map(fittest).collect()
 }

@@ -51,8 +51,8 @@ pub fn tunnels(me: &ResourceId, table: &PeerTable) -> Vec<MeshTunnel> {
     let mut hubs: BTreeMap<(&str, bool), Vec<&MeshPeer>> = BTreeMap::new();
     for peer in unreachable {
         let able = hubs.entry((peer.underlay.as_str(), peer.dial_out));
-        let able = able.or_insert_with(|| able_hubs(own, peer, table));
-        let Some(hub) = hub_between(own, peer, able) else {
+        let able = able.or_insert_with(|| able_relay_nodes(own, peer, table));
+        let Some(hub) = relay_node_between(own, peer, able) else {
             continue;
         };
         let tunnel = tunnels
@@ -64,7 +64,7 @@ pub fn tunnels(me: &ResourceId, table: &PeerTable) -> Vec<MeshTunnel> {
 }
 
 /// Peers that both of these can connect to, in order of machine.
-fn able_hubs<'a>(a: &MeshPeer, b: &MeshPeer, table: &'a PeerTable) -> Vec<&'a MeshPeer> {
+fn able_relay_nodes<'a>(a: &MeshPeer, b: &MeshPeer, table: &'a PeerTable) -> Vec<&'a MeshPeer> {
     let able = |peer: &&MeshPeer| peer.endpoint(a).is_some() && peer.endpoint(b).is_some();
     table.values().filter(able).collect()
 }
@@ -72,7 +72,11 @@ fn able_hubs<'a>(a: &MeshPeer, b: &MeshPeer, table: &'a PeerTable) -> Vec<&'a Me
 /// The hub of two peers that cannot connect to each other: one that both can connect to. Both
 /// compute the same one, and different pairs get different ones, so that no machine carries all
 /// traffic.
-fn hub_between<'a>(a: &MeshPeer, b: &MeshPeer, able: &[&'a MeshPeer]) -> Option<&'a MeshPeer> {
+fn relay_node_between<'a>(
+    a: &MeshPeer,
+    b: &MeshPeer,
+    able: &[&'a MeshPeer],
+) -> Option<&'a MeshPeer> {
     let pair = mix(a.machine.stable_hash() ^ b.machine.stable_hash());
     let count = able.len() as u64;
     able.get((pair % count.max(1)) as usize).copied()

@@ -3,8 +3,8 @@
 //! Where copies are is an assumption: evenly over the workers, and apart as the storage would keep them.
 
 use crate::call::{
-    CopyState, CopyView, DataView, DatabaseView, ReplicaState, ReplicaView, StorageNodeView,
-    VolumeSystem, VolumeView,
+    DataView, DatabaseView, ReplicaState, ReplicaView, StorageNodeView, VolumeReplicaState,
+    VolumeReplicaView, VolumeSystem, VolumeView,
 };
 use crate::topology::{Node, Topology};
 use quorate_manifest::manifest::{CEPH_MONITORS, Domain, NodePool, Role, Storage, StorageEngine};
@@ -25,7 +25,7 @@ pub(super) fn assumed_data(topology: &Topology) -> DataView {
     };
     let workers = workers_that(&|pool| spec.stores_volumes(pool));
     let storage = spec.storage.as_ref();
-    let (system, wanted, needed) = copies_of(storage);
+    let (system, wanted, needed) = volume_replicas_of(storage);
     let spread = storage.map_or(Domain::Node, |storage| storage.spread);
     let (mut volumes, mut databases) = (Vec::new(), Vec::new());
     for workload in &spec.workloads {
@@ -109,7 +109,7 @@ fn database(workload: &str, volumes: &[VolumeView]) -> DatabaseView {
 }
 
 /// What keeps a volume, how many copies it has, and how many it needs to stay writable.
-fn copies_of(storage: Option<&Storage>) -> (VolumeSystem, u32, u32) {
+fn volume_replicas_of(storage: Option<&Storage>) -> (VolumeSystem, u32, u32) {
     let Some(storage) = storage else {
         return (VolumeSystem::Local, 1, 0);
     };
@@ -117,18 +117,18 @@ fn copies_of(storage: Option<&Storage>) -> (VolumeSystem, u32, u32) {
         StorageEngine::Longhorn => VolumeSystem::Longhorn,
         StorageEngine::RookCeph => VolumeSystem::Ceph,
     };
-    (system, storage.replicas, storage.copies_to_write())
+    (system, storage.replicas, storage.replicas_to_write())
 }
 
 /// Copies in different domains, on the workers from the `first` one on.
-fn place(workers: &[&Node], first: usize, count: u32, spread: Domain) -> Vec<CopyView> {
+fn place(workers: &[&Node], first: usize, count: u32, spread: Domain) -> Vec<VolumeReplicaView> {
     let mut domains = BTreeSet::new();
     let around = workers.iter().cycle().skip(first % workers.len());
     let apart = (around.take(workers.len())).filter(|node| domains.insert(node.domain(spread)));
     let mut copies: Vec<_> = (apart.take(count as usize))
-        .map(|node| CopyView {
+        .map(|node| VolumeReplicaView {
             machine: node.id.clone(),
-            state: CopyState::Good,
+            state: VolumeReplicaState::Good,
         })
         .collect();
     copies.sort_by(|a, b| a.machine.cmp(&b.machine));

@@ -66,7 +66,7 @@ pub struct ClusterPorts {
 /// What the packet filter of a machine closes to the outside.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum PacketFilter {
+pub enum HostFirewall {
     /// Everything that the machine does not open.
     #[default]
     Closed,
@@ -79,7 +79,7 @@ pub enum PacketFilter {
     Later,
 }
 
-impl PacketFilter {
+impl HostFirewall {
     fn is_closed(&self) -> bool {
         *self == Self::Closed
     }
@@ -103,7 +103,7 @@ pub struct MachineAccess {
     pub metadata: bool,
     /// What it closes.
     #[serde(default, skip_serializing_if = "PacketFilter::is_closed")]
-    pub filter: PacketFilter,
+    pub filter: HostFirewall,
     /// The keys that may log in, as lines of `authorized_keys`; none: they are not ours to manage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keys: Option<Vec<String>>,

@@ -16,7 +16,7 @@ const ROOK_OPERATOR: &str = "rook-operator";
 /// One step of a node towards new certificate authorities. No node takes one before all others have taken
 /// the one before.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum AuthorityStep {
+pub enum CaRotationStep {
     /// Make them, on one control plane.
     Make,
     /// Trust them beside the old ones.
@@ -27,7 +27,7 @@ pub enum AuthorityStep {
     Forget,
 }
 
-impl AuthorityStep {
+impl CaRotationStep {
     const ALL: [Self; 4] = [Self::Make, Self::Trust, Self::Use, Self::Forget];
 
     /// The last part of its ids.
@@ -79,15 +79,15 @@ impl ResourceId {
     /// A step of the node on this machine towards new certificate authorities: a part without a spec,
     /// which an update takes.
     #[must_use]
-    pub fn authorities(&self, step: AuthorityStep) -> Self {
+    pub fn authorities(&self, step: CaRotationStep) -> Self {
         self.child(step.part())
     }
 
     /// The step, if it names one.
     #[must_use]
-    pub fn authority_step(&self) -> Option<AuthorityStep> {
+    pub fn ca_rotation_step(&self) -> Option<CaRotationStep> {
         let part = self.0.rsplit('/').next();
-        let mut steps = AuthorityStep::ALL.into_iter();
+        let mut steps = CaRotationStep::ALL.into_iter();
         steps.find(|step| part == Some(step.part()) && *self != self.machine())
     }
 
@@ -189,9 +189,9 @@ mod tests {
         assert!(machine.certificates().is_certificates() && !machine.is_certificates());
         assert!(machine.system().is_system() && !machine.is_system());
         assert!(!ResourceId::new("shop/dns.cf/system").is_system());
-        for step in AuthorityStep::ALL {
-            assert_eq!(machine.authorities(step).authority_step(), Some(step));
+        for step in CaRotationStep::ALL {
+            assert_eq!(machine.authorities(step).ca_rotation_step(), Some(step));
         }
-        assert_eq!(machine.certificates().authority_step(), None);
+        assert_eq!(machine.certificates().ca_rotation_step(), None);
     }
 }

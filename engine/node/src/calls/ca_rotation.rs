@@ -1,27 +1,27 @@
 //! Takes the steps of a node towards new certificate authorities. The planner decides when: a step begins when every
 //! node has taken the one before.
 
-use super::{CHANGE_PATIENCE, ClusterStep, NodeCall, SHORT_PATIENCE};
-use crate::authorities::{make_authorities, replace_authorities};
+use super::{CHANGE_TIMEOUT, ClusterStep, NodeCall, SHORT_TIMEOUT};
+use crate::ca_rotation::{generate_cas, rotate_cas};
 use crate::credentials::{IssuedCertificate, issue_certificate};
 use crate::encryption::sha256;
 use crate::node::{NodeResult, node_name};
 use crate::step::ClientCertificate;
 use crate::workloads::restart_workloads;
 use quorate_model::call::{CallResult, Reply};
-use quorate_model::resource::{AuthorityStep, Kind};
+use quorate_model::resource::{CaRotationStep, Kind};
 
 /// The certificate of Kubernetes' authority.
 const KUBERNETES: &str = "ca.crt";
 
 impl NodeCall<'_> {
-    pub(super) async fn replace_authorities(&self, step: AuthorityStep) -> CallResult {
-        let node = || self.node(CHANGE_PATIENCE);
-        if step == AuthorityStep::Make {
-            let done = Box::pin(make_authorities(node()?)).await?;
+    pub(super) async fn rotate_cas(&self, step: CaRotationStep) -> CallResult {
+        let node = || self.node(CHANGE_TIMEOUT);
+        if step == CaRotationStep::Make {
+            let done = Box::pin(generate_cas(node()?)).await?;
             return Ok(Reply::Done.with_notes(done.notes));
         }
-        let new = self.cluster.newest_authorities().await?;
+        let new = self.cluster.newest_cas().await?;
         let is_worker = self.call.kind == Kind::Worker;
         // A worker signs nothing, and knows no etcd.
         let files = new.iter().map(|(path, pem)| (*path, pem.as_str()));
@@ -29,9 +29,9 @@ impl NodeCall<'_> {
             .filter(|(path, _)| !is_worker || *path == KUBERNETES)
             .collect();
         let (mut notes, mut kubelet) = (Vec::new(), None);
-        if step == AuthorityStep::Use && is_worker {
+        if step == CaRotationStep::Use && is_worker {
             kubelet = Some(self.kubelet_certificate().await?);
-        } else if step == AuthorityStep::Use {
+        } else if step == CaRotationStep::Use {
             // Before any API server shows a certificate that only the new authorities have signed.
             let authority = files.iter().find(|(path, _)| *path == KUBERNETES);
             let authority = authority.map_or("", |(_, pem)| pem);
@@ -39,7 +39,7 @@ impl NodeCall<'_> {
             let restart = restart_workloads(node()?, authority, &mark[..16]);
             notes = Box::pin(restart).await?.notes;
         }
-        let done = Box::pin(replace_authorities(node()?, step, &files, kubelet)).await?;
+        let done = Box::pin(rotate_cas(node()?, step, &files, kubelet)).await?;
         self.cluster.step(ClusterStep::ForgetCredentials).await?;
         notes.extend(done.notes);
         Ok(Reply::Done.with_notes(notes))
@@ -48,7 +48,7 @@ impl NodeCall<'_> {
     /// Issues the certificate for the kubelet of a worker, on a control plane.
     async fn kubelet_certificate(&self) -> NodeResult<IssuedCertificate> {
         let other = self.cluster.other_control_plane().await?;
-        let node = self.cluster.node(&other.machine, SHORT_PATIENCE)?;
+        let node = self.cluster.node(&other.machine, SHORT_TIMEOUT)?;
         let kubelet = ClientCertificate::of_kubelet(&node_name(&self.machine));
         let issued = Box::pin(issue_certificate(node, kubelet)).await?;
         self.cluster.checked(issued.value)

@@ -1,8 +1,8 @@
 //! What the answer to a call needs besides the steps on nodes.
 
 use crate::credentials::IssuedCertificate;
-use crate::init::InitialAuthorities;
-use crate::node::{Node, NodeResult};
+use crate::init::InitialCas;
+use crate::node::{NodeResult, NodeSession};
 use crate::step::Pending;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::MemberView;
@@ -13,8 +13,8 @@ pub trait ClusterDriver: Sync {
     /// The node of a machine, for one procedure. That ends as busy at its first step after `patience`.
     ///
     /// # Errors
-    /// As [`Node::new`].
-    fn node(&self, machine: &ResourceId, patience: Span) -> NodeResult<Node<'_>>;
+    /// As [`NodeSession::new`].
+    fn node(&self, machine: &ResourceId, timeout: Span) -> NodeResult<NodeSession<'_>>;
 
     /// The time since the Unix epoch.
     fn now(&self) -> Time;
@@ -30,7 +30,7 @@ pub trait ClusterDriver: Sync {
 
     /// The newest certificate authorities that any control plane has, also if nothing uses them yet: paths below
     /// kubeadm's folder of certificates, each with its PEM.
-    fn newest_authorities(&self) -> Pending<'_, Vec<(&'static str, String)>>;
+    fn newest_cas(&self) -> Pending<'_, Vec<(&'static str, String)>>;
 
     /// The node's metadata with the labels that its storage needs.
     fn storage_place<'a>(&'a self, metadata: &'a NodeMetadata) -> Pending<'a, NodeMetadata>;
@@ -60,7 +60,7 @@ pub enum ClusterStep {
     /// Lets time pass.
     Pause(Span),
     /// Accepts only these authorities from now on.
-    PinAuthorities(InitialAuthorities),
+    PinCas(InitialCas),
     /// Reads the credentials for the API again before their next use, because they may be from the node.
     ForgetCredentials,
     /// Removes the node's member of etcd, if it has one without a vote.

@@ -1,6 +1,6 @@
 //! Joins machines to the cluster: with which credentials, and through which control plane.
 
-use super::{CHANGE_PATIENCE, ClusterStep, JOIN_PATIENCE, NodeCall, SHORT_PATIENCE};
+use super::{CHANGE_TIMEOUT, ClusterStep, JOIN_TIMEOUT, NodeCall, SHORT_TIMEOUT};
 use crate::config::{JoinCredentials, NodeRegistration};
 use crate::credentials::invite;
 use crate::join::{JoinState, join, join_state};
@@ -20,13 +20,14 @@ impl NodeCall<'_> {
             credentials = Some(self.join_credentials(role).await?);
         }
         let metadata = self.first_metadata();
-        let (place, fingerprint) = (self.registration(address, &metadata), self.fingerprint());
-        self.run_kubeadm_join(&place, credentials, Some(fingerprint), JOIN_PATIENCE)
+        let (registration, fingerprint) =
+            (self.registration(address, &metadata), self.fingerprint());
+        self.run_kubeadm_join(&registration, credentials, Some(fingerprint), JOIN_TIMEOUT)
             .await?;
         Ok(Reply::Done)
     }
 
-    pub(super) async fn join_worker(&self, place: &NodeRegistration<'_>) -> NodeResult {
+    pub(super) async fn join_worker(&self, registration: &NodeRegistration<'_>) -> NodeResult {
         let role = NodeRole::Worker;
         let credentials = match self.join_state(role).await? {
             JoinState::NotBegun | JoinState::Interrupted => {
@@ -35,25 +36,25 @@ impl NodeCall<'_> {
             JoinState::Running => None,
             JoinState::Joined => return Ok(()),
         };
-        self.run_kubeadm_join(place, credentials, None, CHANGE_PATIENCE)
+        self.run_kubeadm_join(registration, credentials, None, CHANGE_TIMEOUT)
             .await
     }
 
     async fn join_state(&self, role: NodeRole) -> NodeResult<JoinState> {
-        let state = join_state(self.node(SHORT_PATIENCE)?, role);
+        let state = join_state(self.node(SHORT_TIMEOUT)?, role);
         Ok(Box::pin(state).await?.value)
     }
 
     /// Deletes the token of a join that has succeeded. A failed one may still run on its machine.
     async fn run_kubeadm_join(
         &self,
-        place: &NodeRegistration<'_>,
+        registration: &NodeRegistration<'_>,
         credentials: Option<JoinCredentials>,
         fingerprint: Option<u64>,
-        patience: Span,
+        timeout: Span,
     ) -> NodeResult {
-        let node = self.node(Span(patience.0 - SHORT_PATIENCE.0))?;
-        let done = Box::pin(join(node, place, credentials.as_ref(), fingerprint)).await;
+        let node = self.node(Span(timeout.0 - SHORT_TIMEOUT.0))?;
+        let done = Box::pin(join(node, registration, credentials.as_ref(), fingerprint)).await;
         done.map_err(|error| without_secrets(error, credentials.as_ref()))?;
         match credentials {
             Some(it) => self.cluster.step(ClusterStep::DeleteToken(it.token)).await,
@@ -79,7 +80,7 @@ impl NodeCall<'_> {
     /// Creates credentials for a join on another control plane.
     async fn join_credentials(&self, role: NodeRole) -> NodeResult<JoinCredentials> {
         let other = self.cluster.other_control_plane().await?;
-        let node = self.cluster.node(&other.machine, SHORT_PATIENCE)?;
+        let node = self.cluster.node(&other.machine, SHORT_TIMEOUT)?;
         let name = node_name(&self.machine);
         let invitation = invite(node, &name, role, other.ca_cert_hash);
         Ok(Box::pin(invitation).await?.value)

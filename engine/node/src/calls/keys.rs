@@ -1,7 +1,7 @@
 //! Encryption at rest: every control plane has the same keys. They are made on a control plane, brought to the others
 //! over ssh, and kept nowhere else but in encrypted copies of snapshots.
 
-use super::{CHANGE_PATIENCE, ClusterStep, NodeCall, SHORT_PATIENCE};
+use super::{CHANGE_TIMEOUT, ClusterStep, NodeCall, SHORT_TIMEOUT};
 use crate::config::{KubeadmConfig, ServerFile};
 use crate::encryption::{NodeKeys, mark_keys, read_keys, rewrite_secrets, sha256, write_keys};
 use crate::key_file::{EncryptionKey, KeyFile, KeyFileState, KeyStep, next_step};
@@ -76,7 +76,7 @@ impl NodeCall<'_> {
         let latest = self.cluster.now() + SETTLE_TIMEOUT;
         while self.cluster.now() < latest {
             let (machines, states): (Vec<_>, Vec<_>) = self.all_keys().await?.into_iter().unzip();
-            let node = |at: usize| self.cluster.node(&machines[at], CHANGE_PATIENCE);
+            let node = |at: usize| self.cluster.node(&machines[at], CHANGE_TIMEOUT);
             match next_step(&states, in_clear) {
                 KeyStep::Done => return Ok(()),
                 KeyStep::Wait => self.cluster.step(ClusterStep::Pause(POLL)).await?,
@@ -116,7 +116,7 @@ impl NodeCall<'_> {
             && let Some(mut file) = own.and_then(|(_, state)| state.file)
         {
             file.keys.push(EncryptionKey::new());
-            write_keys(self.node(SHORT_PATIENCE)?, &file.to_string()).await?;
+            write_keys(self.node(SHORT_TIMEOUT)?, &file.to_string()).await?;
         }
         self.settle_keys(config).await
     }
@@ -133,7 +133,7 @@ impl NodeCall<'_> {
     }
 
     async fn keys_on(&self, machine: &ResourceId) -> NodeResult<KeyFileState> {
-        let node = self.cluster.node(machine, SHORT_PATIENCE)?;
+        let node = self.cluster.node(machine, SHORT_TIMEOUT)?;
         let found = Box::pin(read_keys(node, true)).await?.value;
         let sum = found.file.as_deref().map(sha256);
         Ok(KeyFileState {

@@ -2,7 +2,7 @@
 //!
 //! The engine decides whose turn it is. A repeated call continues where the one before was.
 
-use super::{ClusterStep, NodeCall, SHORT_PATIENCE};
+use super::{ClusterStep, NodeCall, SHORT_TIMEOUT};
 use crate::node::NodeResult;
 use crate::reboot::{MaintenanceStage, begin_maintenance, end_maintenance, maintenance_stage};
 use quorate_manifest::manifest::SystemUpdates;
@@ -10,14 +10,14 @@ use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, CallResult, ErrorClass, Reply};
 
 /// Updates may take as long as the first installation of packages.
-const UPDATE_PATIENCE: Span = Span::from_secs(660);
+const UPDATE_TIMEOUT: Span = Span::from_secs(660);
 
 impl NodeCall<'_> {
     /// Updates and reboots a machine if the maintenance window is open, and lets its node take pods again. `Busy` until
     /// then. A machine that has not begun when the window closes waits for the next one.
     pub(super) async fn maintain(&self) -> CallResult {
         let settings = self.manifest.spec.maintenance.as_ref();
-        let found = maintenance_stage(self.node(SHORT_PATIENCE)?).await;
+        let found = maintenance_stage(self.node(SHORT_TIMEOUT)?).await;
         let mut state = found.map_err(while_rebooting)?;
         let now_s = self.cluster.now().since(Time::ZERO).as_secs();
         let is_open = settings.is_some_and(|it| it.window.opens_s(now_s).is_none());
@@ -28,7 +28,7 @@ impl NodeCall<'_> {
         }
         if begins || state.value == MaintenanceStage::Begun {
             let installs = settings.is_some_and(|it| it.updates == SystemUpdates::Security);
-            let begun = begin_maintenance(self.node(UPDATE_PATIENCE)?, installs).await;
+            let begun = begin_maintenance(self.node(UPDATE_TIMEOUT)?, installs).await;
             state = begun.map_err(while_rebooting)?;
         }
         match &state.value {
@@ -40,7 +40,7 @@ impl NodeCall<'_> {
             MaintenanceStage::Idle | MaintenanceStage::Due => {}
         }
         self.cluster.step(ClusterStep::EndDrain).await?;
-        end_maintenance(self.node(SHORT_PATIENCE)?).await?;
+        end_maintenance(self.node(SHORT_TIMEOUT)?).await?;
         Ok(Reply::Done.with_notes(state.notes))
     }
 

@@ -2,7 +2,7 @@
 //! member. After that, the engine lets the other control planes join as usual.
 
 use super::{EtcdPaths, RestoreAction, restore};
-use crate::node::{Node, NodeResult};
+use crate::node::{NodeResult, NodeSession};
 use quorate_manifest::time::Span;
 use quorate_model::resource::ResourceId;
 use serde::{Deserialize, Serialize};
@@ -11,9 +11,9 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
 /// Long enough to upload 8 GB at 30 MB/s.
-const UPLOAD_PATIENCE: Span = Span::from_secs(300);
+const UPLOAD_TIMEOUT: Span = Span::from_secs(300);
 /// The kubelet stops a pod within 30 s, and etcd's tool needs time for a large database.
-const PATIENCE: Span = Span::from_secs(180);
+const TIMEOUT: Span = Span::from_secs(180);
 
 /// One step of the restoration.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,10 +27,10 @@ pub struct RestoreStep {
 impl RestoreStep {
     /// How long it may take.
     #[must_use]
-    pub fn patience(&self) -> Span {
+    pub fn timeout(&self) -> Span {
         match self.action {
-            RestoreAction::Upload(_) => UPLOAD_PATIENCE,
-            _ => PATIENCE,
+            RestoreAction::Upload(_) => UPLOAD_TIMEOUT,
+            _ => TIMEOUT,
         }
     }
 
@@ -38,7 +38,7 @@ impl RestoreStep {
     ///
     /// # Errors
     /// As [`restore`].
-    pub async fn take(&self, node: Node<'_>, id: &str, mesh: Ipv4Addr) -> NodeResult {
+    pub async fn take(&self, node: NodeSession<'_>, id: &str, mesh: Ipv4Addr) -> NodeResult {
         let (paths, peer) = (EtcdPaths::of(id), format!("https://{mesh}:2380"));
         let done = Box::pin(restore(node, &paths, &self.action, &peer));
         done.await.map(drop)

@@ -19,7 +19,7 @@ pub(super) struct OldPods {
 }
 
 impl OldPods {
-    /// From the output of [`crate::ApiRequest::ListPods`]. Pods of workloads are new if they have the `mark`, and all
+    /// From the output of [`crate::ClusterRequest::ListPods`]. Pods of workloads are new if they have the `mark`, and all
     /// others if they were created at the Unix time `since` or later.
     pub(super) fn of(lines: &str, mark: &str, since: u64) -> Self {
         let mut old = Self::default();

@@ -2,7 +2,7 @@
 //! steps before it leave.
 
 use super::PlanCheck;
-use crate::copies::{Copies, Disruption};
+use crate::data_guard::{DataGuard, Disruption};
 use crate::plan::{Step, WaitCondition};
 use quorate_manifest::manifest::Role;
 use quorate_model::call::Verb;
@@ -12,8 +12,8 @@ impl PlanCheck<'_> {
     /// Follows the plan. Steps on machines with copies have to wait for each other, so their order in the plan
     /// is the only one in which they can run.
     pub(super) fn copies(&mut self) {
-        let Some(observed) = Copies::observed(self.observed) else {
-            return self.unseen_copies();
+        let Some(observed) = DataGuard::observed(self.observed) else {
+            return self.unseen_replicas();
         };
         let mut copies = observed.clone();
         let mut last: Option<usize> = None;
@@ -56,7 +56,7 @@ impl PlanCheck<'_> {
 
     /// Primaries are switched away before their replicas are interrupted or given up, and the wait for successors
     /// follows that.
-    fn replicas(&mut self, at: usize, observed: &Copies<'_>) {
+    fn replicas(&mut self, at: usize, observed: &DataGuard<'_>) {
         let step = &self.plan.steps[at];
         let machine = step.resource.machine();
         let replicas = machine.child("replicas");
@@ -76,7 +76,7 @@ impl PlanCheck<'_> {
         step.verb == Verb::Drain && step.resource.machine() == other.resource.machine()
     }
 
-    fn ask_guard(&mut self, at: usize, disruption: Disruption, copies: &Copies<'_>) {
+    fn ask_guard(&mut self, at: usize, disruption: Disruption, copies: &DataGuard<'_>) {
         let step = &self.plan.steps[at];
         let (title, machine) = (step.title(), step.resource.machine());
         let asked = step.data.as_ref().map(|data| data.disruption);
@@ -94,7 +94,7 @@ impl PlanCheck<'_> {
 
     /// While the cluster does not answer, any worker may have a last copy. One that does not answer either is
     /// known only by what the plan makes in its place.
-    fn unseen_copies(&mut self) {
+    fn unseen_replicas(&mut self) {
         let history = &self.observed.history;
         if !history.initialised {
             return;
@@ -108,7 +108,7 @@ impl PlanCheck<'_> {
             let mut own = self.by_resource.get(&machine).into_iter().flatten();
             if step.removes_machine()
                 && history.prepared.contains(&machine)
-                && !Copies::is_given_up(&machine, &self.plan.consent)
+                && !DataGuard::is_given_up(&machine, &self.plan.consent)
                 && (self.observed.installed(&machine, Kind::Worker).is_some()
                     || own.any(|other| is_worker(&self.plan.steps[*other])))
             {

@@ -8,9 +8,9 @@ use quorate_model::graph::Desired;
 use quorate_model::topology::{Topology, TopologyInputs};
 use std::sync::Arc;
 
-mod authorities;
+mod ca_rotation;
 mod carry_out;
-mod copies;
+mod data;
 mod elections;
 mod losses;
 mod random;

@@ -2,12 +2,12 @@
 //! primary, and only while all others are current.
 
 use super::consent::{names_machine, names_volume};
-use super::{Accepted, Copies, CopyRefusal, Disruption, Service};
+use super::{Accepted, DataGuard, DataRefusal, Disruption, Service};
 use quorate_manifest::manifest::VolumeConsent;
 use quorate_model::call::{DatabaseRefusal, DatabaseView, ReplicaState, ReplicaView, VolumeView};
 use quorate_model::resource::ResourceId;
 
-impl<'a> Copies<'a> {
+impl<'a> DataGuard<'a> {
     /// The databases that have a replica on a machine, or had one that is given up.
     pub fn databases_on(&self, machine: &ResourceId) -> impl Iterator<Item = &'a DatabaseView> {
         let has_disks = self.service(machine) != Service::Emptied;
@@ -82,7 +82,7 @@ impl<'a> Copies<'a> {
     pub fn replication_left(&self, machine: &ResourceId) -> Option<String> {
         self.databases_on(machine).find_map(|database| {
             let refusal = database.has_current(0, |_| true, &|it| self.works(it));
-            Some(CopyRefusal::Database(database.name.clone(), refusal.err()?).to_string())
+            Some(DataRefusal::Database(database.name.clone(), refusal.err()?).to_string())
         })
     }
 
@@ -93,7 +93,7 @@ impl<'a> Copies<'a> {
         disruption: Disruption,
         consent: &VolumeConsent,
         accepted: &mut Accepted,
-    ) -> Result<(), CopyRefusal> {
+    ) -> Result<(), DataRefusal> {
         let mut refusals = Vec::new();
         for database in self.databases_on(machine) {
             let may_interrupt = self.may_interrupt(database, machine, consent);
@@ -105,7 +105,7 @@ impl<'a> Copies<'a> {
                 };
                 match may_interrupt {
                     true => accepted.interrupted.extend([database.name.clone()]),
-                    false => refusals.push(CopyRefusal::Unwritable {
+                    false => refusals.push(DataRefusal::Unwritable {
                         volumes: [described].into(),
                         left,
                         needed: database.needed,
@@ -121,9 +121,9 @@ impl<'a> Copies<'a> {
             };
             let refusal = self.allow_for(database, machine, disruption).err();
             let refusal = refusal.filter(|_| !is_allowed);
-            refusals.extend(refusal.map(|why| CopyRefusal::Database(database.name.clone(), why)));
+            refusals.extend(refusal.map(|why| DataRefusal::Database(database.name.clone(), why)));
         }
-        let worst = refusals.into_iter().min_by_key(CopyRefusal::passes);
+        let worst = refusals.into_iter().min_by_key(DataRefusal::passes);
         worst.map_or(Ok(()), Err)
     }
 

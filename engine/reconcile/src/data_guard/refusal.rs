@@ -8,13 +8,13 @@ use std::fmt;
 
 /// Why a machine may not be drained, rebooted or destroyed now.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum CopyRefusal {
+pub enum DataRefusal {
     /// The replicated storage could not be read, for this cause.
     Unread(String),
     /// It has the last copy of these volumes, or may have.
-    LastCopy(BTreeSet<String>),
+    LastReplica(BTreeSet<String>),
     /// It has these local volumes, which are not known as replicas of a database.
-    OnlyCopy(BTreeSet<String>),
+    OnlyReplica(BTreeSet<String>),
     /// It has these volumes of replicas of a database, which have to be replaced first.
     Unmoved(BTreeSet<String>),
     /// The database with this name cannot do without its replica there now.
@@ -32,7 +32,7 @@ pub enum CopyRefusal {
     Rebuilding(BTreeSet<String>),
 }
 
-impl CopyRefusal {
+impl DataRefusal {
     /// Whether it ends by itself, so that a step can wait for that.
     #[must_use]
     pub fn passes(&self) -> bool {
@@ -65,11 +65,11 @@ impl CopyRefusal {
             Self::Unread(_) => {
                 format!("{self}; to discard the data, add {name} to spec.volumes.mayLose")
             }
-            Self::LastCopy(_) | Self::Unmoved(_) => format!(
+            Self::LastReplica(_) | Self::Unmoved(_) => format!(
                 "{self}; to discard the data, add {name} or the PersistentVolumeClaims to \
                  spec.volumes.mayLose"
             ),
-            Self::OnlyCopy(_) => format!(
+            Self::OnlyReplica(_) => format!(
                 "{self}; if the StatefulSet replicates the data, give it the annotation \
                  quorate.dev/replicas-needed, and Quorate moves one replica at a time; to \
                  discard the data, add {name} or the PersistentVolumeClaims to \
@@ -88,7 +88,7 @@ impl CopyRefusal {
     }
 }
 
-impl fmt::Display for CopyRefusal {
+impl fmt::Display for DataRefusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Unread(cause) => write!(
@@ -101,7 +101,7 @@ impl fmt::Display for CopyRefusal {
                 write!(f, "the node has a database replica in {volumes}")
             }
             Self::Database(name, refusal) => f.write_str(&refusal.describe(name)),
-            Self::LastCopy(volumes) | Self::OnlyCopy(volumes) => {
+            Self::LastReplica(volumes) | Self::OnlyReplica(volumes) => {
                 let volumes = list_names(volumes);
                 write!(f, "the node has the last replica of {volumes}")
             }

@@ -1,11 +1,11 @@
 //! The rule for copies, and when an evacuation has ended.
 
 use super::consent::{names_machine, names_volume};
-use super::refusal::{CopyRefusal, describe_volume};
-use super::{Copies, Disruption, Service};
+use super::refusal::{DataRefusal, describe_volume};
+use super::{DataGuard, Disruption, Service};
 use quorate_manifest::manifest::VolumeConsent;
 use quorate_manifest::text::list_names;
-use quorate_model::call::{CopyState, VolumeSystem, VolumeView};
+use quorate_model::call::{VolumeReplicaState, VolumeSystem, VolumeView};
 use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 
@@ -21,9 +21,9 @@ pub struct Accepted {
 /// What a step would do to one volume, the worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Harm {
-    LastCopy,
+    LastReplica,
     /// The same for a volume on one node that is not known as a replica.
-    OnlyCopy,
+    OnlyReplica,
     /// It is that of a database's replica, which has not been given up.
     Unmoved,
     Unwritable {
@@ -33,7 +33,7 @@ enum Harm {
     Rebuilding,
 }
 
-impl Copies<'_> {
+impl DataGuard<'_> {
     /// Whether the manifest lets a machine go with all that is on it. Then nothing has to be known
     /// about its data.
     #[must_use]
@@ -56,12 +56,12 @@ impl Copies<'_> {
         machine: &ResourceId,
         disruption: Disruption,
         consent: &VolumeConsent,
-    ) -> Result<Accepted, CopyRefusal> {
+    ) -> Result<Accepted, DataRefusal> {
         let mut accepted = Accepted::default();
         let of_volumes = self.allow_for_volumes(machine, disruption, consent, &mut accepted);
         let of_databases = self.allow_for_databases(machine, disruption, consent, &mut accepted);
         let refusals = of_volumes.err().into_iter().chain(of_databases.err());
-        let worst = refusals.min_by_key(CopyRefusal::passes);
+        let worst = refusals.min_by_key(DataRefusal::passes);
         worst.map_or(Ok(accepted), Err)
     }
 
@@ -71,17 +71,17 @@ impl Copies<'_> {
         disruption: Disruption,
         consent: &VolumeConsent,
         accepted: &mut Accepted,
-    ) -> Result<(), CopyRefusal> {
+    ) -> Result<(), DataRefusal> {
         let may_lose = Self::is_given_up(machine, consent);
         let may_interrupt = may_lose || names_machine(&consent.may_interrupt, machine);
         if let Some(cause) = self.data.unread.as_ref()
-            && self.may_hide_copies(machine)
+            && self.may_hide_replicas(machine)
             && !matches!(disruption, Disruption::SwitchOver | Disruption::Retire)
         {
             let interrupts = disruption == Disruption::Interrupt;
             let is_out = self.impaired.contains_key(machine);
             if !may_lose && !(interrupts && (may_interrupt || is_out)) {
-                return Err(CopyRefusal::Unread(cause.clone()));
+                return Err(DataRefusal::Unread(cause.clone()));
             }
             if !interrupts {
                 // This text enters the fingerprint of the plan, and so its confirmation code.
@@ -97,7 +97,7 @@ impl Copies<'_> {
             let lose = may_lose || names_volume(&consent.may_lose, volume);
             let interrupt = lose || may_interrupt || names_volume(&consent.may_interrupt, volume);
             match harm {
-                Harm::LastCopy | Harm::OnlyCopy | Harm::Unmoved if lose => {
+                Harm::LastReplica | Harm::OnlyReplica | Harm::Unmoved if lose => {
                     accepted.lost.extend(describe_volume(volume));
                 }
                 Harm::Unwritable { .. } if interrupt => {
@@ -114,41 +114,41 @@ impl Copies<'_> {
         let volumes = harmed.flat_map(|(_, volume)| describe_volume(volume));
         let volumes = volumes.collect();
         Err(match worst {
-            Harm::LastCopy => CopyRefusal::LastCopy(volumes),
-            Harm::OnlyCopy => CopyRefusal::OnlyCopy(volumes),
-            Harm::Unmoved => CopyRefusal::Unmoved(volumes),
-            Harm::Unwritable { left, needed } => CopyRefusal::Unwritable {
+            Harm::LastReplica => DataRefusal::LastReplica(volumes),
+            Harm::OnlyReplica => DataRefusal::OnlyReplica(volumes),
+            Harm::Unmoved => DataRefusal::Unmoved(volumes),
+            Harm::Unwritable { left, needed } => DataRefusal::Unwritable {
                 volumes,
                 left,
                 needed,
             },
-            Harm::Rebuilding => CopyRefusal::Rebuilding(volumes),
+            Harm::Rebuilding => DataRefusal::Rebuilding(volumes),
         })
     }
 
     fn harm(&self, index: usize, machine: &ResourceId, disruption: Disruption) -> Option<Harm> {
         let volume = &self.data.volumes[index];
-        let good = self.count(index, Some(machine), CopyState::Good);
-        let coming = self.count(index, Some(machine), CopyState::Rebuilding);
+        let good = self.count(index, Some(machine), VolumeReplicaState::Good);
+        let coming = self.count(index, Some(machine), VolumeReplicaState::Rebuilding);
         let serves = self.serves(volume, machine);
         let survives = self.survives(index, machine);
         let is_quorum = volume.system == VolumeSystem::CephMonitors;
         let disruption = match (disruption, volume.system) {
             // The storage makes new copies before it drops this one, if it has one to copy from.
             (Disruption::Evacuate, VolumeSystem::Longhorn | VolumeSystem::Ceph) => {
-                return (!self.has_source(index, machine)).then_some(Harm::LastCopy);
+                return (!self.has_source(index, machine)).then_some(Harm::LastReplica);
             }
             // A provider can be wrong about a machine, and what the storage has forgotten is lost. That doubt
             // does not keep a cluster without its machine for a volume that nobody is known to have used.
             (Disruption::Forget, _) => {
                 let is_last = !survives && volume.system != VolumeSystem::Local;
-                return (is_last && !volume.unused).then_some(Harm::LastCopy);
+                return (is_last && !volume.unused).then_some(Harm::LastReplica);
             }
             // Only its database moves the data of a local volume.
             (Disruption::Evacuate | Disruption::Destroy, VolumeSystem::Local) => {
                 return match self.replica_with(volume, machine) {
                     Some(replica) => (!self.is_retired(replica)).then_some(Harm::Unmoved),
-                    None => Some(Harm::OnlyCopy),
+                    None => Some(Harm::OnlyReplica),
                 };
             }
             // A monitor stops before its successor starts.
@@ -159,7 +159,7 @@ impl Copies<'_> {
         let destroys = disruption == Disruption::Destroy;
         // Monitors without a quorum cannot add another: each of them may be the one that it lacks.
         if destroys && (!survives || (is_quorum && !serves && good < volume.needed)) {
-            return Some(Harm::LastCopy);
+            return Some(Harm::LastReplica);
         }
         if !destroys && (!serves || volume.needed == 0) {
             return None;
@@ -177,14 +177,14 @@ impl Copies<'_> {
     #[must_use]
     pub fn evacuation_left(&self, machine: &ResourceId) -> Option<String> {
         if let Some(cause) = self.data.unread.as_ref() {
-            return Some(CopyRefusal::Unread(cause.clone()).to_string());
+            return Some(DataRefusal::Unread(cause.clone()).to_string());
         }
         let volumes = self.indexed_on(machine);
         let (movable, stranded): (Vec<_>, Vec<_>) = volumes
             .filter(|(_, volume)| volume.system != VolumeSystem::Local)
             .partition(|(index, _)| self.has_source(*index, machine));
         let left = movable.into_iter().filter(|(index, volume)| {
-            self.count(*index, Some(machine), CopyState::Good) < volume.wanted
+            self.count(*index, Some(machine), VolumeReplicaState::Good) < volume.wanted
         });
         let left: BTreeSet<_> = left
             .flat_map(|(_, volume)| describe_volume(volume))

@@ -4,7 +4,7 @@ use super::*;
 use Disruption::{Destroy, Evacuate, Forget, Interrupt};
 use VolumeSystem::{Ceph, CephMonitors, Local, Longhorn};
 use quorate_manifest::manifest::VolumeConsent;
-use quorate_model::call::{CopyView, NodeView, StorageNodeView};
+use quorate_model::call::{NodeView, StorageNodeView, VolumeReplicaView};
 
 pub(crate) fn worker(number: usize) -> ResourceId {
     ResourceId::new(format!("shop/w/{number}"))
@@ -23,12 +23,12 @@ pub(crate) fn cluster(
     for (at, letter) in workers.chars().enumerate() {
         let machine = worker(at + 1);
         let state = match letter {
-            'G' | 'd' => Some(CopyState::Good),
-            'R' => Some(CopyState::Rebuilding),
-            'U' | 'x' => Some(CopyState::Unknown),
+            'G' | 'd' => Some(VolumeReplicaState::Good),
+            'R' => Some(VolumeReplicaState::Rebuilding),
+            'U' | 'x' => Some(VolumeReplicaState::Unknown),
             _ => None,
         };
-        copies.extend(state.map(|state| CopyView {
+        copies.extend(state.map(|state| VolumeReplicaView {
             machine: machine.clone(),
             state,
         }));
@@ -64,15 +64,15 @@ pub(crate) fn cluster(
 }
 
 fn verdict(view: &ClusterView, disruption: Disruption, consent: &VolumeConsent) -> &'static str {
-    match Copies::of(view).allow(&worker(1), disruption, consent) {
+    match DataGuard::of(view).allow(&worker(1), disruption, consent) {
         Ok(accepted) if !accepted.lost.is_empty() => "lost",
         Ok(accepted) if !accepted.interrupted.is_empty() => "interrupted",
         Ok(_) => "yes",
-        Err(CopyRefusal::Unread(_)) => "unread",
-        Err(CopyRefusal::LastCopy(_) | CopyRefusal::OnlyCopy(_)) => "last",
-        Err(CopyRefusal::Unmoved(_) | CopyRefusal::Database(..)) => "database",
-        Err(CopyRefusal::Unwritable { .. }) => "unwritable",
-        Err(CopyRefusal::Rebuilding(_)) => "wait",
+        Err(DataRefusal::Unread(_)) => "unread",
+        Err(DataRefusal::LastReplica(_) | DataRefusal::OnlyReplica(_)) => "last",
+        Err(DataRefusal::Unmoved(_) | DataRefusal::Database(..)) => "database",
+        Err(DataRefusal::Unwritable { .. }) => "unwritable",
+        Err(DataRefusal::Rebuilding(_)) => "wait",
     }
 }
 
@@ -141,7 +141,7 @@ fn unused_volume_of_unknown_size_keeps_a_machine_that_exists_and_none_that_is_go
     view.data.volumes[0].unused = true;
     let found = [Destroy, Forget].map(|step| verdict(&view, step, &VolumeConsent::default()));
     assert_eq!(found, ["last", "yes"]);
-    assert_eq!(Copies::of(&view).tolerance(), None);
+    assert_eq!(DataGuard::of(&view).tolerance(), None);
 }
 
 /// Whatever the copies are: a destruction that is allowed leaves a good copy on a working node, and a step that is
@@ -211,7 +211,7 @@ fn unread_storage_counts_as_a_last_copy_on_each_of_its_nodes() {
     for step in [Interrupt, Evacuate, Destroy, Forget] {
         assert_eq!(verdict(&view, step, &none), "unread", "{step:?}");
     }
-    assert_eq!(Copies::of(&view).tolerance(), None);
+    assert_eq!(DataGuard::of(&view).tolerance(), None);
     let consent = VolumeConsent {
         may_lose: vec!["w/1".to_owned()],
         ..VolumeConsent::default()
@@ -223,7 +223,7 @@ fn unread_storage_counts_as_a_last_copy_on_each_of_its_nodes() {
 
 #[test]
 fn evacuation_ends_with_all_copies_elsewhere_and_the_word_of_the_storage() {
-    let left = |view: &ClusterView| Copies::of(view).evacuation_left(&worker(1));
+    let left = |view: &ClusterView| DataGuard::of(view).evacuation_left(&worker(1));
     let moving = Some("replicas of shop/db have to move".to_owned());
     assert_eq!(left(&cluster(Ceph, (3, 2), "GGGR")), moving);
     assert_eq!(left(&cluster(Ceph, (3, 2), "xGG-")), moving);
@@ -239,7 +239,7 @@ fn evacuation_ends_with_all_copies_elsewhere_and_the_word_of_the_storage() {
 #[test]
 fn tolerance_is_that_of_the_weakest_volume() {
     let tolerance = |view: &ClusterView| {
-        Copies::of(view)
+        DataGuard::of(view)
             .tolerance()
             .map(|it| (it.writable, it.durable))
     };
@@ -251,7 +251,7 @@ fn tolerance_is_that_of_the_weakest_volume() {
     let mut weak = cluster(Longhorn, (3, 1), "GGR").data.volumes.remove(0);
     weak.claims = vec!["shop/queue".to_owned()];
     two.data.volumes.push(weak);
-    let found = Copies::of(&two).tolerance().unwrap();
+    let found = DataGuard::of(&two).tolerance().unwrap();
     assert_eq!(
         (found.weakest.as_str(), found.good, found.writable),
         ("shop/queue", 2, 1)
@@ -272,7 +272,7 @@ fn advice_of_refusals_helps_with_each_name_that_it_offers() {
         (database("RPx"), Destroy, "mayLose"),
         (unread, Destroy, "mayLose"),
     ] {
-        let allow = |consent| Copies::of(&view).allow(&worker(1), step, &consent);
+        let allow = |consent| DataGuard::of(&view).allow(&worker(1), step, &consent);
         let advice = allow(VolumeConsent::default())
             .unwrap_err()
             .with_way_out(&worker(1));

@@ -1,8 +1,8 @@
 //! The failure tolerance of a cluster's data: that of its weakest volume.
 
-use super::Copies;
+use super::DataGuard;
 use super::refusal::describe_volume;
-use quorate_model::call::{CopyState, VolumeSystem, VolumeView};
+use quorate_model::call::{VolumeReplicaState, VolumeSystem, VolumeView};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -46,7 +46,7 @@ impl fmt::Display for DataTolerance {
     }
 }
 
-impl Copies<'_> {
+impl DataGuard<'_> {
     /// The tolerance of the replicated storage. None if it has no volume, or could not be read.
     /// Volumes that are bound to one node have none, and do not count.
     #[must_use]
@@ -55,7 +55,9 @@ impl Copies<'_> {
         let replicated = volumes.filter(|(_, it)| it.system != VolumeSystem::Local && !it.unused);
         let counted: Vec<_> = replicated
             .map(|(index, volume)| {
-                let good = self.count(index, None, CopyState::Good).min(volume.wanted);
+                let good = self
+                    .count(index, None, VolumeReplicaState::Good)
+                    .min(volume.wanted);
                 (good as i32 - volume.needed.max(1) as i32, good, volume)
             })
             .collect();

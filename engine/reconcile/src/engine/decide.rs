@@ -1,10 +1,10 @@
 //! From an observation to a plan that is carried out.
 //!
-//! Makes the plan, asks whether it may begin (`withhold`), and has it checked. Knows neither
+//! Makes the plan, asks whether it may begin (`safeguards`), and has it checked. Knows neither
 //! how the observation was made nor how steps are carried out.
 
 use super::candidate::PlanCandidate;
-use super::unreachable_providers::hold_silent_providers;
+use super::unreachable_providers::block_unreachable_providers;
 use super::{Engine, EnginePhase, Mode, Removals, ScalingStatus, quorum_policy};
 use crate::exec::{Executor, ExecutorInput, ExecutorSetup, QuorumRules, RunLimits};
 use crate::journal::JournalEntry;
@@ -179,7 +179,7 @@ impl Engine {
             return plan.clone();
         }
         let mut plan = plan(desired, observed);
-        hold_silent_providers(&mut plan, observed);
+        block_unreachable_providers(&mut plan, observed);
         self.idle_plan = plan.is_empty().then(|| (desired.clone(), plan.clone()));
         plan
     }

@@ -5,7 +5,7 @@ mod rename_tests;
 
 use super::Engine;
 use super::candidate::PlanCandidate;
-use crate::plan::{HeldResource, Plan};
+use crate::plan::{BlockedResource, Plan};
 use quorate_model::fixed_settings::FixedSetting;
 use quorate_model::observation::Observation;
 use quorate_model::resource::ResourceId;
@@ -20,7 +20,7 @@ impl Engine {
         observed: &Observation,
     ) -> Result<PlanCandidate, MeshFull> {
         let cluster = ResourceId::new(&self.task.manifest.metadata.name);
-        let held = refused.iter().map(|setting| HeldResource {
+        let held = refused.iter().map(|setting| BlockedResource {
             resource: cluster.clone(),
             reason: format!("{setting}: {}", setting.fix()),
         });

@@ -1,7 +1,7 @@
 //! Where the world contradicts the journal: credentials of another account, an old state, or two copies of
 //! one. A plan from such a pair would make a second cluster, or give living machines other addresses.
 //!
-//! Finds and names them. `withhold` decides what follows.
+//! Finds and names them. `safeguards` decides what follows.
 
 use super::Engine;
 use crate::journal::{JournalEntry, JournalState};
@@ -116,7 +116,7 @@ impl Engine {
         };
         let mut found = Vec::from_iter(self.other_state(observed));
         for (provider, _) in self.empty_providers(observed) {
-            let living = self.living_machine(&provider, observed);
+            let living = self.running_machine(&provider, observed);
             if living.is_none() && safeguards.lost_providers.contains(&provider) {
                 continue;
             }
@@ -157,7 +157,7 @@ impl Engine {
     }
 
     /// A machine of a provider's pools that no provider lists, and that answers as ours.
-    fn living_machine(&self, provider: &str, observed: &Observation) -> Option<ResourceId> {
+    fn running_machine(&self, provider: &str, observed: &Observation) -> Option<ResourceId> {
         let pools = &self.task.manifest.spec.node_pools;
         let mut machines = observed.machines.keys();
         let living = machines.find(|id| {

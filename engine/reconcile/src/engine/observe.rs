@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// How long an observation waits for one answer, retries included.
-const ANSWER_TIMEOUT: Span = Span::from_secs(15);
+const RESPONSE_TIMEOUT: Span = Span::from_secs(15);
 
 /// The pods of so many machines can be listed within that time.
 const SMALL_CLUSTER: usize = 30;
@@ -53,7 +53,7 @@ pub(super) fn read_step(verb: Verb, adapter: AdapterId, resource: ResourceId, ki
         settled: Vec::new(),
         reversible: Reversibility::ReadOnly,
         expected: Span::from_secs(1),
-        deadline: ANSWER_TIMEOUT,
+        deadline: RESPONSE_TIMEOUT,
         change: None,
         tolerance: None,
         until: None,
@@ -83,7 +83,7 @@ impl Engine {
             let id = ResourceId::new(format!("{name}/{part}"));
             let beyond = self.journal.prepared.len().saturating_sub(SMALL_CLUSTER);
             steps.push(Step {
-                deadline: ANSWER_TIMEOUT + TIME_FOR_PODS.times(beyond as u64),
+                deadline: RESPONSE_TIMEOUT + TIME_FOR_PODS.times(beyond as u64),
                 ..read_step(Verb::Read, AdapterId::Cluster, id, Kind::EtcdMember)
             });
         }
@@ -166,7 +166,7 @@ impl Engine {
         }
         let probe = |id: ResourceId| read_step(Verb::Probe, AdapterId::Machines, id, Kind::Machine);
         let asked_machines = run.asks_machines;
-        let mut observed = self.collect_answers(*run);
+        let mut observed = self.collect_responses(*run);
         if asked_machines {
             return self.observation_complete(now, observed, out);
         }
@@ -208,10 +208,10 @@ impl Engine {
     ) {
         let prepared = self.journal.prepared.clone();
         self.silent.observe(now, &prepared, &observed);
-        let patience = self.task.patience;
+        let timeout = self.task.timeout;
         observed.history = History {
-            lost: self.silent.lost(now, patience),
-            revivals: self.silent.revivals(now, patience),
+            lost: self.silent.lost(now, timeout),
+            revivals: self.silent.revivals(now, timeout),
             refused_starts: self.silent.refused_starts(now),
             prepared,
             created: self.journal.created.clone(),
@@ -224,7 +224,7 @@ impl Engine {
     }
 
     /// Makes an observation from the answers.
-    fn collect_answers(&self, run: ObservationRun) -> Observation {
+    fn collect_responses(&self, run: ObservationRun) -> Observation {
         let summary = run.executor.finished().expect("it has ended");
         let mut observed = run.observed;
         let mut answers: BTreeMap<u32, Reply> = summary.replies.iter().cloned().collect();

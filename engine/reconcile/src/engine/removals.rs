@@ -2,7 +2,7 @@
 //! absence resolvers remember.
 //!
 //! A repair is no removal, because its machine stays desired. Neither is what the engine gives back by
-//! itself: idle nodes of autoscaled pools, and surge nodes. `withhold` decides when removals may begin.
+//! itself: idle nodes of autoscaled pools, and surge nodes. `safeguards` decides when removals may begin.
 
 use super::Engine;
 use super::candidate::PlanCandidate;
@@ -76,7 +76,7 @@ impl Engine {
                 removing.map(|step| step.resource.machine()).collect()
             }
         };
-        let is_complete = observed.silent_providers().next().is_none();
+        let is_complete = observed.unreachable_providers().next().is_none();
         let mut allowed = self.journal.allowed_removals.clone();
         allowed.retain(|id| {
             let is_desired = desired.is_some_and(|desired| desired.get(id).is_some());
@@ -156,7 +156,7 @@ impl Engine {
     /// The machines of pools that have more than the manifest allows, at providers that give no list. Without them, a
     /// manifest that lacks a pool would pass unannounced during an outage, and standbys would take it as accepted.
     fn unlisted_surplus(&self, observed: &Observation) -> Vec<&ResourceId> {
-        let silent: BTreeSet<_> = observed.silent_providers().map(|it| it.0).collect();
+        let silent: BTreeSet<_> = observed.unreachable_providers().map(|it| it.0).collect();
         if silent.is_empty() {
             return Vec::new();
         }

@@ -113,17 +113,17 @@ fn outdated_machines(desired: &Desired, observed: &Observation) -> Vec<ResourceI
     });
     let machines = may_run(observed).filter(differs).chain(moved);
     let nodes = desired.topology.nodes.iter();
-    let unlisted = nodes.filter(|node| is_at_silent_provider(node, observed));
+    let unlisted = nodes.filter(|node| is_at_unreachable_provider(node, observed));
     let ids = machines.map(|machine| &machine.id);
     ids.chain(unlisted.map(|node| &node.id)).cloned().collect()
 }
 
 /// Whether a machine of this name was created at another provider, whose API does not answer. It is not lost, and
 /// its successor must not be taken for a surplus machine.
-fn is_at_silent_provider(node: &Node, observed: &Observation) -> bool {
-    let is_silent = |provider: &str| matches!(observed.providers.get(provider), Some(Err(_)));
+fn is_at_unreachable_provider(node: &Node, observed: &Observation) -> bool {
+    let is_unreachable = |provider: &str| matches!(observed.providers.get(provider), Some(Err(_)));
     let peer = observed.history.peers.get(&node.id);
-    peer.is_some_and(|peer| is_silent(peer.provider()))
+    peer.is_some_and(|peer| is_unreachable(peer.provider()))
         && observed.provider_view(&node.provider, &node.id) == Some(ProviderView::Absent)
 }
 

@@ -8,7 +8,7 @@ use super::rounds::ROUNDS_MAX;
 use super::{Engine, Mode, Removals};
 use crate::journal::JournalEntry;
 use crate::plan::Plan;
-use crate::seam::{Effect, EngineExit, Notice, WithheldFor};
+use crate::seam::{Effect, EngineExit, Notice, WaitReason};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::observation::Observation;
@@ -55,7 +55,7 @@ impl Engine {
             return false;
         };
         let why = format!("{mismatch}; {}", mismatch.fix());
-        self.withhold(now, WithheldFor::OtherState, why, out);
+        self.withhold(now, WaitReason::OtherState, why, out);
         true
     }
 
@@ -101,16 +101,16 @@ impl Engine {
         matches!(self.task.mode, Mode::Keep { .. })
     }
 
-    fn pause(&self, plan: &Plan, removals: &Removals) -> Option<(WithheldFor, String)> {
+    fn pause(&self, plan: &Plan, removals: &Removals) -> Option<(WaitReason, String)> {
         let has_work = !plan.is_empty() || !removals.new.is_empty();
         (self.is_service() && self.task.manifest.spec.paused && has_work).then(|| {
             let steps = plan.steps.len();
             let why = format!("a plan of {steps} steps is waiting, because `spec.paused` is set");
-            (WithheldFor::Pause, why)
+            (WaitReason::Pause, why)
         })
     }
 
-    fn confirmation(&self, removals: &Removals) -> Option<(WithheldFor, String)> {
+    fn confirmation(&self, removals: &Removals) -> Option<(WaitReason, String)> {
         let (what, code) = (removals.unconfirmed()?, removals.code);
         let why = match self.is_service() {
             true => format!(
@@ -119,7 +119,7 @@ impl Engine {
             ),
             false => format!("{what}: confirm it in a terminal, or with `--confirm {code:016x}`"),
         };
-        Some((WithheldFor::Confirmation, why))
+        Some((WaitReason::Confirmation, why))
     }
 
     /// `since`: when these removals were first announced.
@@ -128,7 +128,7 @@ impl Engine {
         now: Time,
         removals: &Removals,
         since: Time,
-    ) -> Option<(WithheldFor, String)> {
+    ) -> Option<(WaitReason, String)> {
         let left = self.task.safeguards.as_ref()?.notice - now.since(since);
         let needs_none = !self.is_service() || removals.is_confirmed || removals.new.is_empty();
         if needs_none || left == Span::ZERO {
@@ -141,19 +141,19 @@ impl Engine {
             names(&removals.new),
             removals.code
         );
-        Some((WithheldFor::Notice(left), why))
+        Some((WaitReason::Notice(left), why))
     }
 
     /// A service observes again later, and a command ends.
-    fn withhold(&mut self, now: Time, cause: WithheldFor, why: String, out: &mut Vec<Effect>) {
+    fn withhold(&mut self, now: Time, cause: WaitReason, why: String, out: &mut Vec<Effect>) {
         let Mode::Keep { interval } = self.task.mode else {
             let undone = ("the plan".to_owned(), ApiError::new(ErrorClass::Busy, why));
             return self.finish(EngineExit::Incomplete(vec![undone]), out);
         };
         out.push(Effect::Notify(Notice::Withheld { cause, why }));
         let rest = match cause {
-            WithheldFor::Notice(left) => interval.min(left),
-            WithheldFor::OtherState | WithheldFor::Pause | WithheldFor::Confirmation => interval,
+            WaitReason::Notice(left) => interval.min(left),
+            WaitReason::OtherState | WaitReason::Pause | WaitReason::Confirmation => interval,
         };
         self.rest(now + rest, out);
     }

@@ -20,7 +20,7 @@ use super::surge::surge;
 use crate::exec::PlanSummary;
 use crate::seam::Notice;
 use forecast::Forecast;
-use grow::Growth;
+use grow::ScaleUp;
 use orders::Orders;
 use quorate_manifest::manifest::{Manifest, NodePool, Role};
 use quorate_manifest::time::{Span, Time};
@@ -174,7 +174,7 @@ impl Scaling {
         notices
     }
 
-    fn order(&mut self, now: Time, growth: Growth, topology: &Topology) -> Vec<Notice> {
+    fn order(&mut self, now: Time, growth: ScaleUp, topology: &Topology) -> Vec<Notice> {
         let mut notices = Vec::new();
         for (pool, purchase) in growth.purchases {
             let pool = &topology.manifest.spec.node_pools[pool];
@@ -220,8 +220,10 @@ impl Scaling {
             let listed = listed.filter(|it| it.kind == Kind::Machine);
             let listed = listed.filter(|it| it.state != MachineState::Error);
             // A provider that does not answer still has its machines.
-            let is_silent = observed.silent_providers().any(|it| it.0 == pool.provider);
-            let prepared = observed.history.prepared.iter().filter(|_| is_silent);
+            let is_unreachable = observed
+                .unreachable_providers()
+                .any(|it| it.0 == pool.provider);
+            let prepared = observed.history.prepared.iter().filter(|_| is_unreachable);
             let machines = listed.map(|it| &it.id).chain(prepared);
             let machines: BTreeSet<_> = (machines.chain(self.orders.machines()))
                 .filter(|id| id.pool() == pool.name && !self.retired.contains_key(id))
@@ -244,5 +246,5 @@ pub(super) fn scaled_pools(manifest: &Manifest) -> impl Iterator<Item = (usize, 
 
 /// Whether no new machine can be expected from a provider.
 fn is_lost(observed: &Observation, provider: &str) -> bool {
-    observed.silent_providers().any(|it| it.0 == provider) || observed.is_silent_at(provider)
+    observed.unreachable_providers().any(|it| it.0 == provider) || observed.is_silent_at(provider)
 }

@@ -1,7 +1,7 @@
 //! Corner cases of the loop. The loop as a whole is tested in the simulated world.
 
 mod adopt;
-mod first_filters;
+mod first_firewalls;
 mod forget;
 mod lifecycle;
 mod mismatch;
@@ -28,7 +28,7 @@ fn task(manifest: Arc<Manifest>, mode: Mode) -> Task {
     Task {
         manifest,
         mode,
-        patience: Span::from_secs(300),
+        timeout: Span::from_secs(300),
         limits: RunLimits::new(QuorumRules { version, policy }),
         seed: Seed(1),
         uid: 7,

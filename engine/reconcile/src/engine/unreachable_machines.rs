@@ -18,10 +18,10 @@ const REFUSAL_LASTS: Span = Span::from_secs(300);
 
 /// The silent machines.
 #[derive(Debug, Clone, Default)]
-pub(super) struct SilentMachines(BTreeMap<ResourceId, Silence>);
+pub(super) struct UnreachableMachines(BTreeMap<ResourceId, Unreachability>);
 
 #[derive(Debug, Clone)]
-struct Silence {
+struct Unreachability {
     /// The first observation without any sign of life.
     since: Time,
     /// The last observation had one.
@@ -34,7 +34,7 @@ struct Silence {
     refused_start: Option<(Time, String)>,
 }
 
-impl Silence {
+impl Unreachability {
     fn begins(now: Time) -> Self {
         Self {
             since: now,
@@ -46,7 +46,7 @@ impl Silence {
     }
 }
 
-impl SilentMachines {
+impl UnreachableMachines {
     /// Notes which of the prepared machines are silent in an observation. Any other sign of life starts the patience
     /// again, and so does a sign that could not be read.
     pub(super) fn observe(
@@ -59,7 +59,10 @@ impl SilentMachines {
         self.0.retain(|id, _| silent(id));
         let working = LazyCell::new(|| observed.working_machines());
         for id in prepared.iter().filter(|id| silent(id)) {
-            let silence = self.0.entry(id.clone()).or_insert(Silence::begins(now));
+            let silence = self
+                .0
+                .entry(id.clone())
+                .or_insert(Unreachability::begins(now));
             let sign = observed.life_signs.get(id);
             let is_alive = working.contains(id)
                 || observed.login_error(id).is_some()
@@ -99,12 +102,12 @@ impl SilentMachines {
                     silence.refused_start = error.map(|error| (now, error.detail.clone()));
                 }
                 (Verb::Start, None) => {
-                    *silence = Silence::begins(now);
+                    *silence = Unreachability::begins(now);
                     silence.boots_until = now + boot;
                 }
                 (Verb::Restart, None) => {
                     // Some vendors ask the system to shut down first, and reset it only minutes later.
-                    silence.boots_until = now + boot.max(Span(task.patience.0 / 2));
+                    silence.boots_until = now + boot.max(Span(task.timeout.0 / 2));
                     silence.restarted = true;
                 }
                 // An account with the permissions of an earlier release still gets its machines replaced.
@@ -112,28 +115,30 @@ impl SilentMachines {
                     silence.restarted = true;
                 }
                 // Its successor has the same name, and a patience of its own.
-                (Verb::Delete, None) if summary.complete() => *silence = Silence::begins(now),
+                (Verb::Delete, None) if summary.complete() => {
+                    *silence = Unreachability::begins(now)
+                }
                 _ => {}
             }
         }
     }
 
     /// Those that have been silent for the whole patience.
-    pub(super) fn lost(&self, now: Time, patience: Span) -> BTreeSet<ResourceId> {
+    pub(super) fn lost(&self, now: Time, timeout: Span) -> BTreeSet<ResourceId> {
         let lost = self.0.iter();
-        let lost = lost.filter(|(_, silence)| now.since(silence.since) >= patience);
+        let lost = lost.filter(|(_, silence)| now.since(silence.since) >= timeout);
         lost.map(|(id, _)| id.clone()).collect()
     }
 
     /// How far each has come with its restart, which is due after half of the patience.
-    pub(super) fn revivals(&self, now: Time, patience: Span) -> BTreeMap<ResourceId, Revival> {
-        let revival = |silence: &Silence| {
+    pub(super) fn revivals(&self, now: Time, timeout: Span) -> BTreeMap<ResourceId, Revival> {
+        let revival = |silence: &Unreachability| {
             if now < silence.boots_until {
                 Some(Revival::Booting)
             } else if silence.restarted {
                 Some(Revival::Failed)
             } else {
-                (now.since(silence.since).0 >= patience.0 / 2).then_some(Revival::Due)
+                (now.since(silence.since).0 >= timeout.0 / 2).then_some(Revival::Due)
             }
         };
         let machines = self.0.iter();
@@ -179,7 +184,7 @@ mod tests {
             ResourceId::new("shop/w/1"),
         );
         observed.machines.remove(&worker);
-        let (mut silent, patience) = (SilentMachines::default(), Span::from_secs(600));
+        let (mut silent, timeout) = (UnreachableMachines::default(), Span::from_secs(600));
         let at = |seconds| Time::ZERO + Span::from_secs(seconds);
         silent.observe(at(0), &prepared, &observed);
         silent.observe(at(3_600), &prepared, &observed);
@@ -187,14 +192,14 @@ mod tests {
             node.ready = node.machine != worker;
         }
         silent.observe(at(3_630), &prepared, &observed);
-        assert_eq!(silent.revivals(at(3_630), patience), BTreeMap::new());
-        assert_eq!(silent.lost(at(4_229), patience), BTreeSet::new());
-        assert_eq!(silent.lost(at(4_230), patience), [worker.clone()].into());
+        assert_eq!(silent.revivals(at(3_630), timeout), BTreeMap::new());
+        assert_eq!(silent.lost(at(4_229), timeout), BTreeSet::new());
+        assert_eq!(silent.lost(at(4_230), timeout), [worker.clone()].into());
 
         let handshake = LifeSign::Handshake(Span::from_secs(100));
         observed.life_signs.insert(worker.clone(), handshake);
         silent.observe(at(4_300), &prepared, &observed);
-        assert_eq!(silent.lost(at(4_799), patience), BTreeSet::new());
-        assert_eq!(silent.lost(at(4_800), patience), [worker].into());
+        assert_eq!(silent.lost(at(4_799), timeout), BTreeSet::new());
+        assert_eq!(silent.lost(at(4_800), timeout), [worker].into());
     }
 }

@@ -3,7 +3,7 @@
 //! Knows only whether a provider listed its resources.
 
 use super::{Engine, Preview};
-use crate::plan::{HeldResource, Plan};
+use crate::plan::{BlockedResource, Plan};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::observation::Observation;
 use quorate_model::resource::{Resource, ResourceId};
@@ -36,12 +36,13 @@ impl Engine {
 
 /// A provider at which nothing is desired may still have something. So no plan says that all is done while
 /// one does not answer.
-pub(super) fn hold_silent_providers(plan: &mut Plan, observed: &Observation) {
+pub(super) fn block_unreachable_providers(plan: &mut Plan, observed: &Observation) {
     if !plan.is_empty() || !plan.held.is_empty() {
         return;
     }
-    let silent = observed.silent_providers();
-    plan.held.extend(silent.map(|(name, error)| HeldResource {
+    let silent = observed.unreachable_providers();
+    plan.held
+        .extend(silent.map(|(name, error)| BlockedResource {
         resource: ResourceId::new(format!("provider.{name}")),
         reason: format!(
             "the provider's API is unreachable ({error}), so the state of its resources is unknown"

@@ -29,7 +29,7 @@ impl Executor {
         if costs && plan.removes_unhealthy_voter(step as usize) {
             return self.postpone(step, context);
         }
-        if self.copies_allow(step, view, context)
+        if self.data_guard_allows(step, view, context)
             && change.is_none_or(|change| self.quorum_allows(step, change, view, context))
         {
             self.note_disruption(step);

@@ -4,7 +4,7 @@
 
 use super::stage::StepRequest;
 use super::{EventContext, Executor};
-use crate::copies::{Copies, Disruption};
+use crate::data_guard::{DataGuard, Disruption};
 use crate::plan::{Step, WaitCondition};
 use crate::seam::Notice;
 use quorate_manifest::text::list_names;
@@ -55,12 +55,12 @@ impl Executor {
 
     /// Whether a step reads the cluster and asks the guard for copies before its call. Nothing has to be known
     /// about a machine that the manifest gives up.
-    pub(super) fn guards_copies(&self, step: &Step) -> bool {
-        step.data.is_some() && !Copies::is_given_up(&step.resource.machine(), &self.plan.consent)
+    pub(super) fn needs_data_guard(&self, step: &Step) -> bool {
+        step.data.is_some() && !DataGuard::is_given_up(&step.resource.machine(), &self.plan.consent)
     }
 
     /// Asks the guard for copies. If it refuses, the step waits and asks again.
-    pub(super) fn copies_allow(
+    pub(super) fn data_guard_allows(
         &mut self,
         step: u32,
         view: &ClusterView,
@@ -70,12 +70,12 @@ impl Executor {
         let Some(effect) = planned
             .data
             .as_ref()
-            .filter(|_| self.guards_copies(planned))
+            .filter(|_| self.needs_data_guard(planned))
         else {
             return true;
         };
         let machine = planned.resource.machine();
-        let mut copies = Copies::of(view);
+        let mut copies = DataGuard::of(view);
         let away = self.disrupted.away_at(self.steps[step as usize].asked_at);
         copies.distrust(away.filter(|other| **other != machine));
         match copies.allow(&machine, effect.disruption, &self.plan.consent) {
@@ -138,8 +138,8 @@ impl Executor {
         let planned = self.planned(step);
         let machine = planned.resource.machine();
         let left = match planned.until {
-            Some(WaitCondition::Evacuated) => Copies::of(view).evacuation_left(&machine),
-            Some(WaitCondition::Replicated) => Copies::of(view).replication_left(&machine),
+            Some(WaitCondition::Evacuated) => DataGuard::of(view).evacuation_left(&machine),
+            Some(WaitCondition::Replicated) => DataGuard::of(view).replication_left(&machine),
             _ => view
                 .data
                 .unusable
@@ -169,7 +169,7 @@ impl Executor {
             0 => why,
             bytes => format!("{why}; {} left to copy", rounded(bytes)),
         };
-        let (machine, copies) = (self.planned(step).resource.machine(), Copies::of(view));
+        let (machine, copies) = (self.planned(step).resource.machine(), DataGuard::of(view));
         let mut replicas = copies.databases_on(&machine).flat_map(|it| &it.replicas);
         let state = &mut self.steps[step as usize];
         let wait = state.data_wait.get_or_insert_default();

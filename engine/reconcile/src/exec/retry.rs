@@ -13,7 +13,7 @@ use quorate_model::resource::Kind;
 
 /// How long a step in the cluster waits out errors after an earlier one has used up its time. Such steps come one
 /// after the other and mostly wait for the same cause, which only the next plan can repair.
-const STALE_PATIENCE: Span = Span::from_secs(60);
+const STALE_TIMEOUT: Span = Span::from_secs(60);
 
 impl Executor {
     /// Waits with exponential back-off and full jitter, up to the limit of attempts. An answer that
@@ -100,7 +100,7 @@ impl Executor {
         let times = self.stale_since.zip(self.steps[step as usize].begun);
         self.planned(step).adapter == AdapterId::Cluster
             && times
-                .is_some_and(|(stale, begun)| begun >= stale && now.since(begun) >= STALE_PATIENCE)
+                .is_some_and(|(stale, begun)| begun >= stale && now.since(begun) >= STALE_TIMEOUT)
     }
 
     /// A random delay from the step's own stream.

@@ -3,15 +3,15 @@
 //! [`plan`] is a list of rules. Each adds its steps to the draft; what a later rule needs of an
 //! earlier one is passed to it. Pure: it does not know the time, nor how steps are carried out.
 
-mod authorities;
 mod backends;
+mod ca_rotation;
 mod certificates;
 mod cluster_services;
 mod data;
 mod databases;
 mod drains;
 mod failover;
-mod filters;
+mod host_firewalls;
 mod maintenance;
 mod members;
 mod mesh;
@@ -33,7 +33,7 @@ use super::condition::{MachineCondition, conditions};
 use super::data_effects;
 use super::draft::{PlanDraft, StepRef};
 use super::index::ObservationIndex;
-use crate::copies::Copies;
+use crate::data_guard::DataGuard;
 use crate::quorum::{FailureTolerance, MemberChange};
 use backends::Rerouting;
 use data::DataPlan;
@@ -50,14 +50,14 @@ use taints::TaintPlan;
 #[must_use]
 pub fn plan(desired: &Desired, observed: &Observation) -> Plan {
     let mut build = PlanBuilder::new(desired, observed);
-    build.hold_unreachable();
+    build.block_unreachable();
 
     // Dead members go first: etcd may refuse new ones until then, and a lost machine is created
     // again only after its member is removed.
     build.networks();
     build.remove_dead_members();
     build.find_needed_members();
-    build.find_needed_copies();
+    build.find_needed_replicas();
     build.free_volumes();
     build.machines();
     build.storage_nodes();
@@ -92,7 +92,7 @@ pub fn plan(desired: &Desired, observed: &Observation) -> Plan {
 
     // Moves of monitors, new certificate authorities and reboots come when nothing else is to be done.
     build.spread_monitors();
-    build.replace_authorities();
+    build.rotate_cas();
     build.maintain_machines();
     build.switch_primaries_away();
     build.finish()
@@ -127,7 +127,7 @@ impl<'a> PlanBuilder<'a> {
             nodes.filter_map(|node| index.hosts.other_at(&node.id, node.existing.as_deref()?));
         let kubernetes = desired.topology.manifest.spec.kubernetes.as_ref();
         let version_refusal = kubernetes.zip(observed.cluster());
-        let copies = Copies::observed(observed);
+        let copies = DataGuard::observed(observed);
         let mut build = Self {
             desired,
             observed,
@@ -145,7 +145,7 @@ impl<'a> PlanBuilder<'a> {
         };
         build.version_refusal =
             (build.version_refusal.take()).or_else(|| build.undrainable_control_plane());
-        build.hold_new_nodes();
+        build.block_new_nodes();
         build.successors = build.find_successors();
         build.count_workers();
         build.find_new_taints();
@@ -153,10 +153,10 @@ impl<'a> PlanBuilder<'a> {
     }
 
     /// Leaves machines alone whose state is not certain, and says why.
-    fn hold_unreachable(&mut self) {
+    fn block_unreachable(&mut self) {
         for (machine, condition) in &self.conditions {
             if let MachineCondition::Held(reason) = condition {
-                self.draft.hold(machine, reason.clone());
+                self.draft.block(machine, reason.clone());
             }
         }
     }

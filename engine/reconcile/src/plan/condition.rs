@@ -7,7 +7,7 @@
 mod repairs;
 
 use super::index::{ObservationIndex, unreachable_provider};
-use crate::copies::Copies;
+use crate::data_guard::DataGuard;
 use crate::quorum::FailureTolerance;
 use quorate_manifest::manifest::Role;
 use quorate_model::call::MachineState;
@@ -15,7 +15,7 @@ use quorate_model::graph::Desired;
 use quorate_model::observation::{LifeSign, Observation, ProviderView, Revival};
 use quorate_model::resource::ResourceId;
 use quorate_model::topology::Node;
-use repairs::{Outages, is_spot, limit_repairs, reason_to_keep_copies};
+use repairs::{CommonCauses, is_spot, limit_repairs, reason_to_keep_replicas};
 use std::collections::BTreeMap;
 
 /// What a plan has to do about a machine.
@@ -39,7 +39,7 @@ pub(super) enum MachineCondition {
 
 impl MachineCondition {
     /// Whether this plan changes nothing on the machine, and cannot count on it.
-    pub(super) fn is_held(&self) -> bool {
+    pub(super) fn is_blocked(&self) -> bool {
         matches!(self, Self::Held(_) | Self::Stopped | Self::Silent)
     }
 }
@@ -49,9 +49,9 @@ pub(super) fn conditions(
     desired: &Desired,
     observed: &Observation,
     index: &ObservationIndex<'_>,
-    copies: Option<&Copies<'_>>,
+    copies: Option<&DataGuard<'_>>,
 ) -> BTreeMap<ResourceId, MachineCondition> {
-    let outages = Outages::find(desired, observed, index);
+    let outages = CommonCauses::find(desired, observed, index);
     let nodes = desired.topology.nodes.iter();
     let mut conditions = nodes
         .map(|node| {
@@ -65,7 +65,7 @@ pub(super) fn conditions(
             let reason = reason_to_keep_member(observed, &node.id)
                 .or_else(|| reason_to_keep_data(node, observed, index))
                 .map(str::to_owned)
-                .or_else(|| reason_to_keep_copies(desired, node, observed, index, copies));
+                .or_else(|| reason_to_keep_replicas(desired, node, observed, index, copies));
             (
                 node.id.clone(),
                 reason.map_or(condition, MachineCondition::Held),
@@ -100,11 +100,11 @@ fn reason_to_keep_data(
     observed: &Observation,
     index: &ObservationIndex<'_>,
 ) -> Option<&'static str> {
-    let is_silent = observed.history.initialised && observed.cluster().is_none();
+    let is_unreachable = observed.history.initialised && observed.cluster().is_none();
     let may_have_data = node.has_role(Role::ControlPlane)
         && observed.history.prepared.contains(&node.id)
         && index.is_listed(&node.id);
-    (is_silent && may_have_data)
+    (is_unreachable && may_have_data)
         .then_some("the cluster is unreachable, and may need the etcd data on this machine")
 }
 
@@ -113,7 +113,7 @@ fn condition(
     node: &Node,
     observed: &Observation,
     index: &ObservationIndex<'_>,
-    outages: &Outages<'_>,
+    outages: &CommonCauses<'_>,
 ) -> MachineCondition {
     let existing = node.existing.as_deref();
     if let Some(other) = existing.and_then(|address| index.hosts.other_at(&node.id, address)) {

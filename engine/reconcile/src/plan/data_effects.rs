@@ -1,7 +1,7 @@
 //! What each step of a plan does to the copies of data, for the executor's guard and for people.
 
 use super::{DataEffect, Plan, Step, WaitCondition};
-use crate::copies::{Copies, Disruption};
+use crate::data_guard::{DataGuard, Disruption};
 use crate::plan::index::ObservationIndex;
 use quorate_model::call::Verb;
 use quorate_model::graph::Desired;
@@ -17,7 +17,7 @@ pub(super) fn predict(
     index: &ObservationIndex<'_>,
 ) {
     plan.consent = desired.topology.manifest.spec.volumes.clone();
-    let Some(before) = Copies::observed(observed) else {
+    let Some(before) = DataGuard::observed(observed) else {
         return;
     };
     plan.data_tolerance = before.tolerance();
@@ -46,10 +46,10 @@ pub(super) fn predict(
             if step.verb == Verb::Drain || step.resource.is_system() {
                 copies.disrupt(&machine, Disruption::Interrupt);
             }
-            let has_copies = before.is_concerned(&machine, disruption);
+            let has_volume_replicas = before.is_concerned(&machine, disruption);
             step.data = Some(Box::new(DataEffect {
                 disruption,
-                tolerance: has_copies.then(|| copies.tolerance()).flatten(),
+                tolerance: has_volume_replicas.then(|| copies.tolerance()).flatten(),
                 lost: accepted.lost.into_iter().collect(),
                 interrupted: accepted.interrupted.into_iter().collect(),
             }));

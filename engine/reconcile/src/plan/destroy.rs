@@ -26,7 +26,7 @@ pub fn destroy(observed: &Observation, hosts: &BTreeSet<ResourceId>) -> Plan {
                 let why = format!(
                     "the provider's API is unreachable ({error}), so its resources are not deleted"
                 );
-                draft.hold(&id, why);
+                draft.block(&id, why);
             }
         }
     }
@@ -98,7 +98,7 @@ fn reset_host(draft: &mut PlanDraft, observed: &Observation, machine: &ResourceI
             draft.step_without_spec(Verb::Delete, (&machine.child("host"), Kind::Host, ""), WHY);
         }
         Some(Err(error)) if observed.history.prepared.contains(machine) => {
-            draft.hold(
+            draft.block(
                 machine,
                 format!("the host is unreachable ({error}), so it is not reset"),
             );

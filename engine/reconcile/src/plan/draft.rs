@@ -4,14 +4,14 @@
 
 use super::adapters::{adapter_of, member_change};
 use super::durations::{deadline, expected_duration, reversibility};
-use super::{HeldResource, Plan, Step, WaitCondition};
+use super::{BlockedResource, Plan, Step, WaitCondition};
 use crate::quorum::{FailureTolerance, MemberChange};
 use petgraph::Direction;
 use petgraph::graph::{DiGraph, EdgeIndex, NodeIndex};
 use petgraph::visit::EdgeRef as _;
 use quorate_manifest::time::Span;
 use quorate_model::call::{AdapterId, Verb};
-use quorate_model::resource::{AuthorityStep, Kind, Resource, ResourceId};
+use quorate_model::resource::{CaRotationStep, Kind, Resource, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -64,9 +64,9 @@ pub(super) struct PlanDraft {
     milestones: BTreeMap<Milestone, StepRef>,
     /// The last membership change: the next one waits for its end.
     last_member_change: Option<StepRef>,
-    pub(super) held: Vec<HeldResource>,
-    pub(super) closed: Vec<HeldResource>,
-    later: Vec<HeldResource>,
+    pub(super) held: Vec<BlockedResource>,
+    pub(super) closed: Vec<BlockedResource>,
+    later: Vec<BlockedResource>,
 }
 
 impl PlanDraft {
@@ -101,15 +101,15 @@ impl PlanDraft {
     }
 
     /// Adds a step of a node towards new certificate authorities.
-    pub(super) fn authority_step(
+    pub(super) fn ca_rotation_step(
         &mut self,
         (machine, kind): (&ResourceId, Kind),
-        step: AuthorityStep,
+        step: CaRotationStep,
         why: &str,
     ) -> StepRef {
         let (id, adapter) = (machine.authorities(step), AdapterId::Cluster);
         let index = self.push(&id, kind, Verb::Update, adapter, None, why);
-        if step == AuthorityStep::Use {
+        if step == CaRotationStep::Use {
             self.graph[index].deadline = PODS_RESTART;
         }
         index
@@ -312,8 +312,8 @@ impl PlanDraft {
     }
 
     /// Notes that a resource is left alone, and why.
-    pub(super) fn hold(&mut self, resource: &ResourceId, reason: impl Into<String>) {
-        self.held.push(HeldResource {
+    pub(super) fn block(&mut self, resource: &ResourceId, reason: impl Into<String>) {
+        self.held.push(BlockedResource {
             resource: resource.clone(),
             reason: reason.into(),
         });
@@ -321,7 +321,7 @@ impl PlanDraft {
 
     /// Notes that somebody else has closed a firewall further, and how.
     pub(super) fn respect_closed(&mut self, firewall: &ResourceId, difference: String) {
-        self.closed.push(HeldResource {
+        self.closed.push(BlockedResource {
             resource: firewall.clone(),
             reason: difference,
         });
@@ -329,7 +329,7 @@ impl PlanDraft {
 
     /// Notes that maintenance comes later, and why.
     pub(super) fn postpone(&mut self, resource: ResourceId, reason: impl Into<String>) {
-        self.later.push(HeldResource {
+        self.later.push(BlockedResource {
             resource,
             reason: reason.into(),
         });

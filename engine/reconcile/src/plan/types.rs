@@ -1,6 +1,6 @@
 //! A plan and its steps. Acyclic by construction: a step depends only on steps before it.
 
-use crate::copies::{DataTolerance, Disruption};
+use crate::data_guard::{DataTolerance, Disruption};
 use crate::quorum::{FailureTolerance, MemberChange};
 use quorate_manifest::manifest::VolumeConsent;
 use quorate_manifest::time::Span;
@@ -17,14 +17,14 @@ pub struct Plan {
     /// The steps, in topological order.
     pub steps: Vec<Step>,
     /// Resources that differ from the desired state and are left alone, with the reason.
-    pub held: Vec<HeldResource>,
+    pub held: Vec<BlockedResource>,
     /// Firewalls that were closed further at their provider, and stay so, with the difference.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub closed: Vec<HeldResource>,
+    pub closed: Vec<BlockedResource>,
     /// What needs maintenance that comes later, with the reason: outside the window, or after another
     /// machine. That is as desired.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub later: Vec<HeldResource>,
+    pub later: Vec<BlockedResource>,
     /// etcd's failure tolerance before the first step; none without a cluster.
     #[serde(rename = "slack")]
     pub tolerance: Option<FailureTolerance>,
@@ -49,7 +49,7 @@ impl Plan {
 
 /// A resource that differs from the desired state and is left alone on purpose.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HeldResource {
+pub struct BlockedResource {
     /// The resource.
     pub resource: ResourceId,
     /// The reason.

@@ -5,7 +5,9 @@
 use super::is_too_few;
 use crate::view::{ManifestView, domain_name, error_or_warning, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
-use quorate_manifest::manifest::{DiskRoom, Domain, NodePool, StorageEngine, Workload, copies_fit};
+use quorate_manifest::manifest::{
+    DiskRoom, Domain, NodePool, StorageEngine, Workload, replicas_fit,
+};
 use quorate_manifest::units::Bytes;
 use std::collections::BTreeMap;
 
@@ -87,7 +89,7 @@ fn all_volumes(view: ManifestView<'_>) -> Option<Finding> {
         }
     }
     let places = places.into_values().map(|room| (room, 1));
-    if copies_fit(data, copies, places.chain(nodes)) {
+    if replicas_fit(data, copies, places.chain(nodes)) {
         return None;
     }
     let message = match copies {

@@ -38,7 +38,7 @@ pub(super) fn spot(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let workloads = || view.spec.workloads.iter();
     let (copies, spread) = match &view.spec.storage {
         Some(storage) => (storage.replicas, storage.spread),
-        None => match workloads().filter_map(local_copies).min() {
+        None => match workloads().filter_map(local_replicas).min() {
             Some(fewest) => fewest,
             None => return,
         },
@@ -71,7 +71,7 @@ pub(super) fn spot(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 }
 
 /// Without replicated storage: the copies of a workload's data, and what keeps them apart.
-fn local_copies(workload: &Workload) -> Option<(u32, Domain)> {
+fn local_replicas(workload: &Workload) -> Option<(u32, Domain)> {
     let spread = workload.spread.map_or(Domain::Node, |spread| spread.across);
     match workload.is_database() {
         true => Some((workload.replicas, spread)),

@@ -7,7 +7,7 @@ use quorate_chaos::scenario::{ExpectedAmount, Scenario};
 use quorate_manifest::time::{Span, Time};
 use quorate_manifest::units::Duration;
 use quorate_manifest::{document, manifest};
-use quorate_model::call::{AuthorityStage, CertificateAge};
+use quorate_model::call::{CaRotationStage, CertificateAge};
 use quorate_model::resource::ResourceId;
 use quorate_reconcile::engine::Mode;
 use quorate_world::timeline::TimelineTrack;
@@ -108,7 +108,7 @@ fn authorities_are_replaced_before_they_end_in_skipped_time() {
         for node in &nodes {
             let report = world.authorities(node).expect("a node");
             assert_eq!(report.age, CertificateAge::Fresh, "{node}: {day}");
-            assert_eq!(report.stage, AuthorityStage::Alone, "{node}: {day}");
+            assert_eq!(report.stage, CaRotationStage::Alone, "{node}: {day}");
             sets.entry(node).or_default().insert(report.issued_s);
         }
         world.skip_time(world.skippable());

@@ -6,7 +6,7 @@ use super::patterns::Ignored;
 use crate::model::Model;
 use crate::options::LossOptions;
 use quorate_kubernetes::software::{self, Declared};
-use quorate_kubernetes::{Budget, Name, OwnerKind, Service, ServiceType};
+use quorate_kubernetes::{Name, OwnerKind, PodDisruptionBudget, Service, ServiceType};
 use quorate_manifest::time::Span;
 use quorate_placement::LabelSelector;
 
@@ -19,7 +19,11 @@ const IDENTITY: [&str; 4] = [
 ];
 
 /// The pods of a budget, and how many of them it demands.
-pub(crate) fn demand(model: &Model<'_>, name: &Name, budget: &Budget) -> (Vec<usize>, usize) {
+pub(crate) fn demand(
+    model: &Model<'_>,
+    name: &Name,
+    budget: &PodDisruptionBudget,
+) -> (Vec<usize>, usize) {
     let pods = budget
         .selector
         .as_ref()

@@ -2,7 +2,7 @@
 
 use super::ControllerKey;
 use quorate_kubernetes::software::is_role_label;
-use quorate_kubernetes::{Controller, Name, Objects, Owner, OwnerKind, Pod, PodSpec};
+use quorate_kubernetes::{Controller, Name, Objects, OwnerKind, OwnerReference, Pod, PodSpec};
 use quorate_placement::{Labels, PodTemplate, ResourceList};
 use std::mem::take;
 use std::sync::Arc;
@@ -178,8 +178,8 @@ fn rules(spec: &PodSpec) -> PodTemplate {
 }
 
 /// The direct owner of the new pods. A Deployment or a Rollout gets a new ReplicaSet.
-fn owner(objects: &mut Objects, (kind, name): &ControllerKey, new: &Controller) -> Owner {
-    let own = Owner {
+fn owner(objects: &mut Objects, (kind, name): &ControllerKey, new: &Controller) -> OwnerReference {
+    let own = OwnerReference {
         kind: kind.clone(),
         name: name.name.clone(),
     };
@@ -193,7 +193,7 @@ fn owner(objects: &mut Objects, (kind, name): &ControllerKey, new: &Controller) 
     objects
         .controllers
         .insert((OwnerKind::ReplicaSet, name.clone()), replica_set);
-    Owner {
+    OwnerReference {
         kind: OwnerKind::ReplicaSet,
         name: name.name,
     }

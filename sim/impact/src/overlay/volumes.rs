@@ -1,6 +1,6 @@
 //! The volumes that are provisioned for new pods.
 
-use quorate_kubernetes::{Claim, Name, Objects, Volume};
+use quorate_kubernetes::{Claim, Name, Objects, PersistentVolume};
 use quorate_placement::{Node, NodeSelector, label};
 use std::sync::Arc;
 
@@ -23,11 +23,11 @@ pub(super) fn provision(objects: &mut Objects, name: &Name) {
         let node = &objects.nodes[&node].placement;
         let volume = like_another(objects, &claim, node).unwrap_or_else(|| {
             let zone = node.labels.get(label::ZONE).filter(|_| !claim.is_shared());
-            Volume {
+            PersistentVolume {
                 affinity: zone.map(|it| NodeSelector::label(label::ZONE, it)),
                 is_shared: claim.is_shared(),
                 is_place_assumed: claim.is_shared(),
-                ..Volume::default()
+                ..PersistentVolume::default()
             }
         });
         if example(objects, &claim).is_none()
@@ -44,7 +44,7 @@ pub(super) fn provision(objects: &mut Objects, name: &Name) {
     }
 }
 
-fn example<'a>(objects: &'a Objects, claim: &Claim) -> Option<&'a Volume> {
+fn example<'a>(objects: &'a Objects, claim: &Claim) -> Option<&'a PersistentVolume> {
     let default = objects
         .storage_classes
         .iter()
@@ -61,7 +61,7 @@ fn example<'a>(objects: &'a Objects, claim: &Claim) -> Option<&'a Volume> {
     names.find_map(|it| objects.volumes.get(it))
 }
 
-fn like_another(objects: &Objects, claim: &Claim, node: &Node) -> Option<Volume> {
+fn like_another(objects: &Objects, claim: &Claim, node: &Node) -> Option<PersistentVolume> {
     let mut volume = example(objects, claim)?.clone();
     for term in volume
         .affinity

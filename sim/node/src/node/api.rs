@@ -3,7 +3,7 @@
 use super::SimNode;
 use super::processes::time_text;
 use crate::env::NodeEnv;
-use quorate_node::{ApiObject, ApiRequest, ApiRoute, Component, paths, sha256};
+use quorate_node::{ApiRoute, ClusterObject, ClusterRequest, Component, paths, sha256};
 use serde_json::{Value, json};
 
 impl SimNode {
@@ -17,38 +17,38 @@ impl SimNode {
         &self,
         env: &mut dyn NodeEnv,
         route: ApiRoute,
-        request: &ApiRequest,
+        request: &ClusterRequest,
     ) -> Result<String, String> {
         if !self.reaches_api(env, route) {
             return Err("connection refused".to_owned());
         }
         let output = match request {
-            ApiRequest::IsReady => Some("ok".to_owned()),
-            ApiRequest::Get(object) => self.get(env, object).map(|it| it.to_string()),
-            ApiRequest::ListEtcdImages => {
+            ClusterRequest::IsReady => Some("ok".to_owned()),
+            ClusterRequest::Get(object) => self.get(env, object).map(|it| it.to_string()),
+            ClusterRequest::ListEtcdImages => {
                 let own = self.running_pod(Component::Etcd);
                 Some(own.map_or("", |it| it.image()).to_owned())
             }
-            ApiRequest::KeysInUse => {
+            ClusterRequest::KeysInUse => {
                 let has_read = self.processes.keys_read_at <= env.now();
                 let hash = sha256(if has_read { self.read(paths::KEYS) } else { "" });
                 Some(format!("info{{hash=\"sha256:{hash}\"}} 1\n"))
             }
             // The pods of workloads do not restart in this model.
-            ApiRequest::ListWorkloads | ApiRequest::ListPods | ApiRequest::AwaitReady(_) => {
-                Some(String::new())
-            }
-            ApiRequest::Patch(..)
-            | ApiRequest::Delete(_)
-            | ApiRequest::RestartKubeProxy
-            | ApiRequest::RewriteSecrets => {
+            ClusterRequest::ListWorkloads
+            | ClusterRequest::ListPods
+            | ClusterRequest::AwaitReady(_) => Some(String::new()),
+            ClusterRequest::Patch(..)
+            | ClusterRequest::Delete(_)
+            | ClusterRequest::RestartKubeProxy
+            | ClusterRequest::RewriteSecrets => {
                 env.objects_mut().write(request).map(|()| String::new())
             }
         };
         output.ok_or_else(|| "Error from server (NotFound): not found".to_owned())
     }
 
-    fn get(&self, env: &dyn NodeEnv, object: &ApiObject) -> Option<Value> {
+    fn get(&self, env: &dyn NodeEnv, object: &ClusterObject) -> Option<Value> {
         let word = |holds: bool| if holds { "True" } else { "False" };
         Some(match (object.resource.as_str(), object.name.as_str()) {
             // The controller manager gives pods what control planes trust.

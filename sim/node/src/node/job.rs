@@ -5,7 +5,9 @@ use super::kubeadm_job::{KubeadmJob, KubeadmPhase};
 use crate::env::{NodeEffect, NodeEnv, NodeMembership};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, ErrorClass};
-use quorate_node::{ApiRequest, ApiRoute, Component, FileChange, NodeAnswer, NodeStep, SystemStep};
+use quorate_node::{
+    ApiRoute, ClusterRequest, Component, FileChange, NodeResponse, NodeStep, SystemStep,
+};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -25,7 +27,7 @@ pub(crate) struct Job {
     pub(crate) since: Time,
     /// It holds the node's lock, and goes on without Quorate.
     pub(crate) is_detached: bool,
-    pub(crate) answer: NodeAnswer,
+    pub(crate) answer: NodeResponse,
 }
 
 impl Job {
@@ -36,7 +38,7 @@ impl Job {
             due: now,
             since: now,
             is_detached: false,
-            answer: NodeAnswer::default(),
+            answer: NodeResponse::default(),
         }
     }
 }
@@ -96,10 +98,10 @@ impl Phase {
             Self::Kubeadm(_, phase) => *phase != KubeadmPhase::Print,
             Self::Step(NodeStep::Api(_, request)) => matches!(
                 request,
-                ApiRequest::Patch(..)
-                    | ApiRequest::Delete(_)
-                    | ApiRequest::RestartKubeProxy
-                    | ApiRequest::RewriteSecrets
+                ClusterRequest::Patch(..)
+                    | ClusterRequest::Delete(_)
+                    | ClusterRequest::RestartKubeProxy
+                    | ClusterRequest::RewriteSecrets
             ),
             Self::Step(step) => matches!(
                 step,

@@ -2,7 +2,7 @@
 
 use super::pki::{authority_names, signer};
 use super::{REBOOT_REQUIRED, SimNode};
-use quorate_model::call::AuthorityStage;
+use quorate_model::call::CaRotationStage;
 use quorate_model::resource::{Kind, NodeSettings};
 use quorate_node::paths;
 
@@ -40,7 +40,7 @@ pub struct NodeTrust<'a> {
     /// One that is about to replace them.
     pub next: Option<&'a str>,
     /// How far that is.
-    pub stage: AuthorityStage,
+    pub stage: CaRotationStage,
     /// Whether it has an API server.
     pub is_control_plane: bool,
 }
@@ -106,11 +106,11 @@ impl SimNode {
         let own = signer(self.server_certificate());
         let next = self.files().text("/etc/kubernetes/pki/next/ca.crt");
         let next = next.and_then(|pem| authority_names(pem).next());
-        let stage = match self.files().text(paths::AUTHORITY_STAGE).map(str::trim) {
-            Some("trusted") => AuthorityStage::Trusted,
-            Some("used") => AuthorityStage::Used,
-            None if next.is_none() => AuthorityStage::Alone,
-            Some(_) | None => AuthorityStage::Known,
+        let stage = match self.files().text(paths::CA_ROTATION_STAGE).map(str::trim) {
+            Some("trusted") => CaRotationStage::Trusted,
+            Some("used") => CaRotationStage::Used,
+            None if next.is_none() => CaRotationStage::Alone,
+            Some(_) | None => CaRotationStage::Known,
         };
         Some(NodeTrust {
             signer: own.or_else(|| signer(self.kubelet_certificate()))?,
@@ -124,9 +124,9 @@ impl SimNode {
     /// The files of the newest authorities of a control plane, each with its first certificate only. None if one is
     /// missing.
     #[must_use]
-    pub fn newest_authorities(&self) -> Option<Vec<(&'static str, String)>> {
-        let folder = match self.files().exists(paths::NEXT_AUTHORITIES) {
-            true => paths::NEXT_AUTHORITIES,
+    pub fn newest_cas(&self) -> Option<Vec<(&'static str, String)>> {
+        let folder = match self.files().exists(paths::NEXT_CAS) {
+            true => paths::NEXT_CAS,
             false => paths::PKI,
         };
         let file = |name: &'static str| {

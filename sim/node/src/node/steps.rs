@@ -8,7 +8,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use quorate_manifest::time::Span;
 use quorate_model::random::{hash_name, mix};
-use quorate_node::{ApiRequest, Component, EtcdStep, FileChange, NodeStep, SystemStep, paths};
+use quorate_node::{ClusterRequest, Component, EtcdStep, FileChange, NodeStep, SystemStep, paths};
 
 /// An upload of a snapshot, and a run of etcd's tool. With these the API answers about a minute after the beginning
 /// of a restore, which is the most that the lab's times leave for that.
@@ -23,7 +23,7 @@ impl SimNode {
             NodeStep::Change(all) => phases.extend(all.into_iter().map(Phase::File)),
             NodeStep::Pause(span) => phases.push(Phase::Pause(span)),
             NodeStep::Kubeadm(run) => kubeadm::plan(run, phases),
-            NodeStep::Api(route, ApiRequest::AwaitReady(_)) => phases.extend([
+            NodeStep::Api(route, ClusterRequest::AwaitReady(_)) => phases.extend([
                 Phase::Await(Awaited::Api(route), 0),
                 Phase::Await(Awaited::NodeReady, 3),
             ]),

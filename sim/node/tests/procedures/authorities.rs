@@ -6,7 +6,7 @@ use crate::procedures::*;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Span;
 use quorate_model::call::ErrorClass::Busy;
-use quorate_model::resource::AuthorityStep;
+use quorate_model::resource::CaRotationStep;
 use quorate_node::{IssuedCertificate, Kubeconfig, NodeResult, NodeRole, paths};
 use quorate_node_model::authorities_pem;
 
@@ -21,16 +21,16 @@ const FILES: [&str; 6] = [
 const KUBELET: &str = "/var/lib/kubelet/pki/kubelet-client-current.pem";
 
 /// What a node trusts, and how far it is, after each step.
-const STEPS: [(AuthorityStep, &[&str], &str); 3] = [
-    (AuthorityStep::Trust, &["OLD", "NEW"], "trusted\n"),
-    (AuthorityStep::Use, &["NEW", "OLD"], "used\n"),
-    (AuthorityStep::Forget, &["NEW"], ""),
+const STEPS: [(CaRotationStep, &[&str], &str); 3] = [
+    (CaRotationStep::Trust, &["OLD", "NEW"], "trusted\n"),
+    (CaRotationStep::Use, &["NEW", "OLD"], "used\n"),
+    (CaRotationStep::Forget, &["NEW"], ""),
 ];
 
 fn take(
     machine: &mut Machine,
     manifest: &Manifest,
-    step: AuthorityStep,
+    step: CaRotationStep,
     files: &[&str],
 ) -> NodeResult {
     let certificate = authorities_pem(&["NEW"]);
@@ -46,7 +46,7 @@ fn take(
         certificate: "for a worker".to_owned(),
         key: String::new(),
     };
-    run(quorate_node::replace_authorities(
+    run(quorate_node::rotate_cas(
         node(machine, manifest),
         step,
         &files,
@@ -65,14 +65,13 @@ fn assert_trusts(kubeconfig: &str, names: &[&str]) {
 #[test]
 fn a_control_plane_takes_each_step_through_every_interruption() {
     let manifest = manifest(VERSION);
-    let make =
-        |it: &mut Machine| run(quorate_node::make_authorities(node(it, &manifest))).map(drop);
+    let make = |it: &mut Machine| run(quorate_node::generate_cas(node(it, &manifest))).map(drop);
     let mut machine = survives_interruptions(&control_plane(&manifest), make);
     assert_eq!(machine.read(paths::CA), authorities_pem(&["OLD"]));
     for (case, machine) in interrupted(&machine, |it| {
-        take(it, &manifest, AuthorityStep::Trust, &FILES)
+        take(it, &manifest, CaRotationStep::Trust, &FILES)
     }) {
-        let key = machine.read(&format!("{}/etcd/ca.key", paths::NEXT_AUTHORITIES));
+        let key = machine.read(&format!("{}/etcd/ca.key", paths::NEXT_CAS));
         assert_eq!(key, "key of NEW\n", "{case}: there is no other copy");
     }
     for (step, trusted, stage) in STEPS {
@@ -91,11 +90,11 @@ fn a_control_plane_takes_each_step_through_every_interruption() {
             machine.read("/etc/kubernetes/pki/ca.key"),
             format!("key of {}\n", trusted[0])
         );
-        assert_eq!(machine.read(paths::AUTHORITY_STAGE), stage);
+        assert_eq!(machine.read(paths::CA_ROTATION_STAGE), stage);
         // A member of etcd reads new certificates by itself, but not new authorities.
         assert_eq!(
             machine.done().contains(&"restart etcd".to_owned()),
-            step != AuthorityStep::Use
+            step != CaRotationStep::Use
         );
     }
     assert!(
@@ -103,7 +102,7 @@ fn a_control_plane_takes_each_step_through_every_interruption() {
             .read(KUBELET)
             .starts_with("system:node:shop-cp-1 by NEW")
     );
-    assert!(!machine.files().exists(paths::NEXT_AUTHORITIES));
+    assert!(!machine.files().exists(paths::NEXT_CAS));
 }
 
 #[test]
@@ -114,7 +113,7 @@ fn a_worker_takes_each_step_through_every_interruption() {
         machine = survives_interruptions(&machine, |it| take(it, &manifest, step, &FILES[..1]));
         assert_eq!(machine.done(), ["restart the kubelet"]);
         assert_trusts(machine.read(paths::KUBELET_CONF), trusted);
-        assert_eq!(machine.read(paths::AUTHORITY_STAGE), stage);
+        assert_eq!(machine.read(paths::CA_ROTATION_STAGE), stage);
     }
     assert_eq!(machine.read(KUBELET), "for a worker");
     assert!(!machine.files().exists("/etc/kubernetes/pki/ca.key"));
@@ -124,14 +123,14 @@ fn a_worker_takes_each_step_through_every_interruption() {
 fn nodes_can_join_while_authorities_are_replaced() {
     let manifest = manifest(VERSION);
     let mut first = control_plane(&manifest);
-    take(&mut first, &manifest, AuthorityStep::Trust, &FILES).unwrap();
+    take(&mut first, &manifest, CaRotationStep::Trust, &FILES).unwrap();
     for (role, signer) in [
         (NodeRole::ControlPlane, &["OLD"][..]),
         (NodeRole::Worker, &[]),
     ] {
         let (machine, credentials) = invited(&mut first, &manifest, role);
         let machine = survives_interruptions(&machine, |it| join(it, &manifest, &credentials));
-        assert_eq!(machine.read(paths::AUTHORITY_STAGE), "known\n");
+        assert_eq!(machine.read(paths::CA_ROTATION_STAGE), "known\n");
         assert_eq!(machine.read(paths::SIGNER), authorities_pem(signer));
     }
 }
@@ -155,7 +154,7 @@ fn workloads_restart_once_and_are_given_up_after_a_quarter_of_an_hour() {
         Busy,
         "does not give the new certificate authorities",
     );
-    take(&mut machine, &manifest, AuthorityStep::Trust, &FILES).unwrap();
+    take(&mut machine, &manifest, CaRotationStep::Trust, &FILES).unwrap();
     machine.done();
     let mut whole = survives_interruptions(&machine, |it| restart(it).map(drop));
     assert_eq!(whole.done(), ["restart log", "restart web"]);
@@ -171,7 +170,7 @@ fn workloads_restart_once_and_are_given_up_after_a_quarter_of_an_hour() {
 fn restart_that_an_earlier_release_has_finished_is_not_repeated() {
     let (manifest, new) = (manifest(VERSION), authorities_pem(&["NEW"]));
     let mut machine = control_plane(&manifest);
-    take(&mut machine, &manifest, AuthorityStep::Trust, &FILES).unwrap();
+    take(&mut machine, &manifest, CaRotationStep::Trust, &FILES).unwrap();
     machine.cluster.operator_pod = Some("2020-01-01T00:00:00Z");
     let map = machine.cluster.maps.get_mut("kubeadm-config").unwrap();
     map.annotations
@@ -191,7 +190,7 @@ fn pods_of_operators_are_awaited_and_then_named_by_every_call() {
         run(done).map(|done| done.notes)
     };
     let mut machine = control_plane(&manifest);
-    take(&mut machine, &manifest, AuthorityStep::Trust, &FILES).unwrap();
+    take(&mut machine, &manifest, CaRotationStep::Trust, &FILES).unwrap();
     machine.cluster.operator_pod = Some("2020-01-01T00:00:00Z");
     assert_fails(restart(&mut machine), Busy, "yourself now: db/pg-1");
 

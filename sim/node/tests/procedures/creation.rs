@@ -58,16 +58,12 @@ fn init_uses_the_authorities_of_an_earlier_cluster() {
         ("etcd/ca.crt", &old),
         ("sa.key", "old"),
     ];
-    run(quorate_node::put_authorities(
-        node(&mut machine, &manifest),
-        &files,
-    ))
-    .unwrap();
+    run(quorate_node::put_cas(node(&mut machine, &manifest), &files)).unwrap();
     let machine = survives_interruptions(&machine, |it| init(it, &manifest).map(drop));
     for (name, text) in files {
         assert_eq!(machine.read(&format!("{}/{name}", paths::PKI)), text);
     }
-    assert!(!machine.files().exists(paths::OLD_AUTHORITIES));
+    assert!(!machine.files().exists(paths::OLD_CAS));
 }
 
 #[test]

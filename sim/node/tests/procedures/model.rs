@@ -5,8 +5,8 @@ use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::{ProxyBackend, ResourceId};
 use quorate_node::{
-    ApiRequest, ApiRoute, FileChange, KubeadmCommand, NodeAnswer, NodeDriver, NodeResult, NodeStep,
-    Pending,
+    ApiRoute, ClusterRequest, FileChange, KubeadmCommand, NodeDriver, NodeResponse, NodeResult,
+    NodeStep, Pending,
 };
 use quorate_node_model::{NodeEnv, SimNode};
 use std::ops::{Deref, DerefMut};
@@ -130,7 +130,7 @@ impl Machine {
     }
 
     /// The answer to a step about what only these tests have.
-    fn stand_in(&mut self, step: &NodeStep) -> NodeResult<Option<NodeAnswer>> {
+    fn stand_in(&mut self, step: &NodeStep) -> NodeResult<Option<NodeResponse>> {
         let mut has_failed = false;
         let output = match step {
             NodeStep::Kubeadm(run) => {
@@ -141,22 +141,22 @@ impl Machine {
             NodeStep::ListImages => self.images.map(str::to_owned),
             NodeStep::Log(_) => Some("starting\nError: invalid value \"bad\"\nbye\n".to_owned()),
             NodeStep::Api(route, request) if self.cluster.reaches_api(*route) => {
-                if matches!(request, ApiRequest::Patch(it, _) if it.resource == "Deployment") {
+                if matches!(request, ClusterRequest::Patch(it, _) if it.resource == "Deployment") {
                     self.proceed(false)?;
                 }
                 self.cluster.answer(request)
             }
             _ => None,
         };
-        Ok(output.map(|output| NodeAnswer {
+        Ok(output.map(|output| NodeResponse {
             has_failed,
             errors: output.clone(),
             output,
-            ..NodeAnswer::default()
+            ..NodeResponse::default()
         }))
     }
 
-    pub(crate) fn carry_out(&mut self, step: &NodeStep) -> NodeResult<NodeAnswer> {
+    pub(crate) fn carry_out(&mut self, step: &NodeStep) -> NodeResult<NodeResponse> {
         self.pass(Span::from_ms(100));
         self.cluster.note_step(step, &self.node);
         if let Some(answer) = self.stand_in(step)? {
@@ -178,9 +178,11 @@ impl Machine {
 }
 
 impl NodeDriver for &mut Machine {
-    fn step<'a>(&'a mut self, _: &'static str, step: &'a NodeStep) -> Pending<'a, NodeAnswer> {
+    fn step<'a>(&'a mut self, _: &'static str, step: &'a NodeStep) -> Pending<'a, NodeResponse> {
         let answer = self.carry_out(step);
         let at = self.cluster.now;
-        Box::pin(std::future::ready(answer.map(|it| NodeAnswer { at, ..it })))
+        Box::pin(std::future::ready(
+            answer.map(|it| NodeResponse { at, ..it }),
+        ))
     }
 }

@@ -5,8 +5,8 @@ use crate::surroundings::Surroundings;
 use quorate_manifest::manifest::{Manifest, load};
 use quorate_model::resource::ResourceId;
 use quorate_node::{
-    Finished, JoinCredentials, JoinState, KubeadmConfig, LocalValues, Node, NodeRegistration,
-    NodeResult, NodeRole, ServerFile,
+    Finished, JoinCredentials, JoinState, KubeadmConfig, LocalValues, NodeRegistration, NodeResult,
+    NodeRole, NodeSession, ServerFile,
 };
 use serde_json::{Value, json};
 use std::task::{Context, Poll, Waker};
@@ -40,9 +40,9 @@ pub(crate) fn manifest(version: &str) -> Manifest {
     manifest_with(version, json!({}))
 }
 
-pub(crate) fn node<'a>(machine: &'a mut Machine, manifest: &'a Manifest) -> Node<'a> {
+pub(crate) fn node<'a>(machine: &'a mut Machine, manifest: &'a Manifest) -> NodeSession<'a> {
     let id = ResourceId::new("shop/cp/1");
-    Node::new(machine, manifest, &id).unwrap()
+    NodeSession::new(machine, manifest, &id).unwrap()
 }
 
 /// The model answers at once, so a procedure needs no runtime.

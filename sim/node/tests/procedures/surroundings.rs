@@ -1,7 +1,7 @@
 //! The rest of the cluster, for one node: it agrees to everything at once, and keeps a list of what was done.
 
 use quorate_manifest::time::{Span, Time};
-use quorate_node::{ApiRequest, ApiRoute, Component, KubeadmCommand, NodeStep, paths};
+use quorate_node::{ApiRoute, ClusterRequest, Component, KubeadmCommand, NodeStep, paths};
 use quorate_node_model::{ClusterObjects, NodeEffect, NodeEnv, NodeMembership, PodEnd, SimNode};
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
@@ -97,9 +97,11 @@ impl Surroundings {
                 format!("kubeadm {}", run.arguments.join(" "))
             }
             NodeStep::RestartKubelet { .. } => "restart the kubelet".to_owned(),
-            NodeStep::Api(_, ApiRequest::RestartKubeProxy) => "restart kube-proxy".to_owned(),
-            NodeStep::Api(_, ApiRequest::RewriteSecrets) => "rewrite Secrets".to_owned(),
-            NodeStep::Api(_, ApiRequest::Patch(object, patch)) if object.resource == "nodes" => {
+            NodeStep::Api(_, ClusterRequest::RestartKubeProxy) => "restart kube-proxy".to_owned(),
+            NodeStep::Api(_, ClusterRequest::RewriteSecrets) => "rewrite Secrets".to_owned(),
+            NodeStep::Api(_, ClusterRequest::Patch(object, patch))
+                if object.resource == "nodes" =>
+            {
                 return self.node_patches.push(patch.to_string());
             }
             _ => return,
@@ -108,7 +110,7 @@ impl Surroundings {
     }
 
     /// The output of a request about workloads or other members.
-    pub(crate) fn answer(&mut self, request: &ApiRequest) -> Option<String> {
+    pub(crate) fn answer(&mut self, request: &ClusterRequest) -> Option<String> {
         let lines = |kind: &str, at: usize, more: &str| {
             let all = self.workloads.iter();
             let lines =
@@ -116,9 +118,11 @@ impl Surroundings {
             lines.collect::<Vec<_>>().concat()
         };
         match request {
-            ApiRequest::ListEtcdImages => Some(format!("r/etcd:3.5.24-0\n{}\n", self.other_etcd?)),
-            ApiRequest::ListWorkloads => Some(lines("Deployment", 0, "")),
-            ApiRequest::ListPods => {
+            ClusterRequest::ListEtcdImages => {
+                Some(format!("r/etcd:3.5.24-0\n{}\n", self.other_etcd?))
+            }
+            ClusterRequest::ListWorkloads => Some(lines("Deployment", 0, "")),
+            ClusterRequest::ListPods => {
                 let old = " Running 2020-01-01T00:00:00Z";
                 let owned = self
                     .operator_pod
@@ -126,7 +130,7 @@ impl Surroundings {
                 let others = format!("Node kube-system etcd {old}\n shop bare {old}\n");
                 Some(lines("ReplicaSet", 1, old) + &others + &owned.unwrap_or_default())
             }
-            ApiRequest::Patch(object, patch) => {
+            ClusterRequest::Patch(object, patch) => {
                 let mark = &patch["spec"]["template"]["metadata"]["annotations"];
                 let mark = mark["quorate.dev/authorities"].as_str()?.to_owned();
                 let marks = self.workloads.get_mut(&object.name)?;

@@ -3,7 +3,7 @@
 use crate::interruptions::survives_interruptions;
 use crate::procedures::*;
 use quorate_model::call::ErrorClass::{Invalid, Retryable};
-use quorate_model::resource::AuthorityStep;
+use quorate_model::resource::CaRotationStep;
 use quorate_node::{Component, KubeadmCommand, paths};
 use quorate_node_model::authorities_pem;
 
@@ -53,8 +53,8 @@ fn a_kubelet_that_hangs_gets_no_other_pod_of_etcd() {
     let timing = quorate_node::change_etcd_timing(node(&mut machine, &old), (250, 2_500), 1);
     assert_fails(run(timing), Retryable, words);
     let new = authorities_pem(&["NEW"]);
-    let (files, step) = ([("ca.crt", &*new)], AuthorityStep::Trust);
-    let trust = quorate_node::replace_authorities(node(&mut machine, &old), step, &files, None);
+    let (files, step) = ([("ca.crt", &*new)], CaRotationStep::Trust);
+    let trust = quorate_node::rotate_cas(node(&mut machine, &old), step, &files, None);
     assert_fails(run(trust), Retryable, words);
     assert_eq!(machine.read(&Component::Etcd.path()), before);
 }

@@ -1,8 +1,8 @@
 //! What a change does to data: their failure tolerance, what is lost or stays, and how long copies move.
 
 use super::plan_risk::minutes;
-use quorate_reconcile::copies::DataTolerance;
-use quorate_reconcile::plan::{DataEffect, HeldResource, Plan, WaitCondition};
+use quorate_reconcile::data_guard::DataTolerance;
+use quorate_reconcile::plan::{BlockedResource, DataEffect, Plan, WaitCondition};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeSet;
@@ -79,6 +79,6 @@ impl DataForecast {
 }
 
 /// Each refusal of the guard for copies names the field that overrides it.
-fn is_for_data(held: &HeldResource) -> bool {
+fn is_for_data(held: &BlockedResource) -> bool {
     held.reason.contains("spec.volumes.may")
 }

@@ -3,7 +3,7 @@
 
 use super::{Design, LostParts};
 use quorate_manifest::manifest::{LbKind, LbRole, LoadBalancer, Role};
-use quorate_model::graph::detour_hubs;
+use quorate_model::graph::failover_relay_nodes;
 
 impl Design {
     /// The nodes of a load balancer whose addresses clients know: all of them through a DNS name.
@@ -46,7 +46,7 @@ impl Design {
                     && self.nodes()[second].has_role(Role::Worker)
                     && self.backends(role).contains(&first)
             })
-            && !detour_hubs(&self.topology)
+            && !failover_relay_nodes(&self.topology)
                 .into_iter()
                 .any(|hub| lost.leaves(hub))
     }

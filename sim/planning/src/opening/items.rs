@@ -1,7 +1,7 @@
 //! A recording as the items of the picture: the place, the look and the words of each fact.
 
 use quorate_manifest::manifest::Manifest;
-use quorate_model::call::CopyState;
+use quorate_model::call::VolumeReplicaState;
 use quorate_pages::ItemLook::{self, Lost, Moved, Unknown, Waits, Works};
 use quorate_pages::{ItemShape, PictureItem, PictureSlot};
 use quorate_world::ids::EndpointId;
@@ -95,12 +95,12 @@ fn items_of(fact: &ClusterFact, recording: &RunRecording) -> Vec<PictureItem> {
             let label = counted(&format!("{}{primary}", pod.workload), *count);
             item(slot, ItemShape::Pod, &label, pod_state(pod))
         }
-        ClusterFact::Copies(copy, count) => {
+        ClusterFact::DataGuard(copy, count) => {
             let state = match copy.state {
                 None => (Lost, "lost"),
-                Some(CopyState::Unknown) => (Unknown, "not in use"),
-                Some(CopyState::Rebuilding) => (Waits, "rebuilding"),
-                Some(CopyState::Good) => (Works, ""),
+                Some(VolumeReplicaState::Unknown) => (Unknown, "not in use"),
+                Some(VolumeReplicaState::Rebuilding) => (Waits, "rebuilding"),
+                Some(VolumeReplicaState::Good) => (Works, ""),
             };
             let label = counted(&format!("{} data", copy.owner), *count);
             item(node(&copy.machine), ItemShape::Copy, &label, state)

@@ -7,7 +7,7 @@
 use super::SchedulerInput;
 use super::input::SchedulerNode;
 use crate::design::LostParts;
-use quorate_manifest::manifest::{CEPH_MONITORS, Storage, StorageEngine, copies_fit};
+use quorate_manifest::manifest::{CEPH_MONITORS, Storage, StorageEngine, replicas_fit};
 use quorate_manifest::quorum::quorum;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -84,7 +84,7 @@ impl SchedulerInput {
         let storage = self.ceph()?;
         let places = self.ceph_nodes(|node| node.stores);
         let copies = storage.replicas.min(places.len() as u32);
-        let fatal = (copies + 1).saturating_sub(storage.copies_to_write());
+        let fatal = (copies + 1).saturating_sub(storage.replicas_to_write());
         Some((places, fatal))
     }
 
@@ -109,7 +109,7 @@ impl SchedulerInput {
             let rooms = nodes.iter().map(|node| self.nodes[*node].volume_room);
             (rooms.fold(0, u64::saturating_add), 1)
         };
-        copies > 0 && copies_fit(bytes, copies, places.iter().map(room))
+        copies > 0 && replicas_fit(bytes, copies, places.iter().map(room))
     }
 
     /// None without Ceph.
@@ -125,7 +125,7 @@ impl SchedulerInput {
         Some(CephState {
             monitors: remaining_monitors(&self.ceph_places(lost, |node| node.takes_pods)),
             copies_left: whole.saturating_sub(damaged),
-            can_rebuild: damaged < whole && alive >= storage.copies_to_write(),
+            can_rebuild: damaged < whole && alive >= storage.replicas_to_write(),
             is_damaged: damaged > 0,
         })
     }

@@ -215,7 +215,7 @@ impl PodPlacement {
         let has_quorum = self
             .ceph
             .is_none_or(|ceph| ceph.monitors.left >= ceph.monitors.needed);
-        let works = has_quorum && left >= storage.map_or(1, |storage| storage.copies_to_write());
+        let works = has_quorum && left >= storage.map_or(1, |storage| storage.replicas_to_write());
         VolumeState {
             workload: volume.workload,
             replicas: storage.map_or(1, |storage| storage.replicas),

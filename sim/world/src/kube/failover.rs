@@ -4,7 +4,7 @@ use super::endpoints::EndpointTable;
 use super::ids::PodId;
 use super::{ApiCaller, KubeEnv, KubeEvent, SimKube};
 use crate::ids::EndpointId;
-use quorate_failover::{MachineState, SeenNode, ServiceEndpoint, nodes_to_evict, pods_to_withdraw};
+use quorate_failover::{PeerHealth, SeenNode, ServiceEndpoint, nodes_to_evict, pods_to_withdraw};
 use quorate_placement::TaintEffect;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,7 +16,7 @@ impl SimKube {
         &mut self,
         g: &mut G,
         witness: EndpointId,
-        nodes: &BTreeMap<EndpointId, MachineState>,
+        nodes: &BTreeMap<EndpointId, PeerHealth>,
         alone: &[PodId],
     ) -> usize {
         let table = Arc::clone(&self.endpoints);
@@ -26,10 +26,7 @@ impl SimKube {
         let endpoint = |(machine, pod)| ServiceEndpoint {
             pod: (machine, pod),
             ready: true,
-            node: nodes
-                .get(&machine)
-                .copied()
-                .unwrap_or(MachineState::Unknown),
+            node: nodes.get(&machine).copied().unwrap_or(PeerHealth::Unknown),
             was_lost: false,
         };
         let mut withdrawn = BTreeSet::new();
@@ -63,7 +60,7 @@ impl SimKube {
         &mut self,
         g: &mut G,
         witness: EndpointId,
-        states: &BTreeMap<EndpointId, MachineState>,
+        states: &BTreeMap<EndpointId, PeerHealth>,
         leaders: &[PodId],
     ) -> usize {
         let seen = states.iter().filter_map(|(machine, state)| {
@@ -72,7 +69,7 @@ impl SimKube {
             Some(SeenNode {
                 node: *machine,
                 state: *state,
-                is_unreachable: !node.ready || *state == MachineState::Gone,
+                is_unreachable: !node.ready || *state == PeerHealth::Gone,
                 takes_pods: !node.cordoned
                     && taints.all(|it| it.effect == TaintEffect::PreferNoSchedule),
             })
@@ -123,7 +120,7 @@ impl SimKube {
             let endpoints = ready.iter().map(|(machine, pod)| ServiceEndpoint {
                 pod: *pod,
                 ready: true,
-                node: MachineState::Answers.avoided_if(self.avoided.contains(machine)),
+                node: PeerHealth::Answers.avoided_if(self.avoided.contains(machine)),
                 was_lost: false,
             });
             let withdrawn = pods_to_withdraw(&endpoints.collect::<Vec<_>>());

@@ -38,7 +38,7 @@ impl SimNet {
     /// The endpoint through which one sends to another.
     #[must_use]
     #[inline]
-    pub fn hub_between(&self, from: EndpointId, to: EndpointId) -> Option<EndpointId> {
+    pub fn relay_node_between(&self, from: EndpointId, to: EndpointId) -> Option<EndpointId> {
         if !self.has_hubs() {
             return None;
         }

@@ -44,7 +44,12 @@ impl SimNet {
         from: EndpointId,
         to: EndpointId,
     ) -> Option<EndpointId> {
-        let hub_of = |a, b| self.relays.get(&(a, b)).copied().or(self.hub_between(a, b));
+        let hub_of = |a, b| {
+            self.relays
+                .get(&(a, b))
+                .copied()
+                .or(self.relay_node_between(a, b))
+        };
         let hub = hub_of(from, to).filter(|hub| hub_of(to, from) == Some(*hub))?;
         let is_open = |a, b| !self.is_relayed(a, b) && self.is_directly_open(now, a, b);
         (self.forwards(hub) && is_open(from, hub) && is_open(hub, to)).then_some(hub)
@@ -59,7 +64,7 @@ impl SimNet {
             Some(self.open_relay(now, from, to)?)
         } else {
             self.is_open(now, from, to)
-                .then(|| self.hub_between(from, to))?
+                .then(|| self.relay_node_between(from, to))?
         };
         Some((
             [from, hub.unwrap_or(to), to],

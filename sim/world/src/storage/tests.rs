@@ -7,7 +7,7 @@ use super::*;
 use crate::ids::EndpointId;
 use quorate_manifest::time::Time;
 use quorate_manifest::units::Bytes;
-use quorate_model::call::{CopyState, DataView, VolumeSystem};
+use quorate_model::call::{DataView, VolumeReplicaState, VolumeSystem};
 use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 
@@ -136,7 +136,7 @@ impl StorageFixture {
     }
 
     /// The numbers in the names of the machines with such a copy.
-    fn copies(&self, system: VolumeSystem, state: CopyState) -> Vec<u16> {
+    fn copies(&self, system: VolumeSystem, state: VolumeReplicaState) -> Vec<u16> {
         let volumes = self.view().volumes.into_iter();
         let copies = volumes
             .filter(|it| it.system == system)
@@ -161,12 +161,18 @@ fn local_volume_is_lost_with_its_disk_although_a_successor_shows_it_as_good() {
     assert!(fixture.is_writable());
     assert_eq!(fixture.destroy(2), []);
     assert_eq!(fixture.destroy(1)[0].volumes, [VOLUME]);
-    assert_eq!(fixture.copies(VolumeSystem::Local, CopyState::Unknown), [1]);
+    assert_eq!(
+        fixture.copies(VolumeSystem::Local, VolumeReplicaState::Unknown),
+        [1]
+    );
     fixture.join(3, 1, 'a', None);
     fixture.claim.machine = Some(EndpointId(3));
     fixture.run(3_600);
     assert!(!fixture.is_writable());
-    assert_eq!(fixture.copies(VolumeSystem::Local, CopyState::Good), [1]);
+    assert_eq!(
+        fixture.copies(VolumeSystem::Local, VolumeReplicaState::Good),
+        [1]
+    );
 
     fixture.claim.has_primary = true;
     assert_eq!(fixture.run(2)[0], StorageNote::Emptied(VOLUME));

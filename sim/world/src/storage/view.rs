@@ -8,7 +8,7 @@ use super::replicas::ReplicaSet;
 use super::{Backing, SimStorage, SimVolume, StorageEnv, VolumeId, all_sets, longhorn};
 use quorate_manifest::time::Span;
 use quorate_model::call::{
-    CopyState, CopyView, DataView, StorageNodeView, VolumeSystem, VolumeView,
+    DataView, StorageNodeView, VolumeReplicaState, VolumeReplicaView, VolumeSystem, VolumeView,
 };
 use quorate_model::resource::ResourceId;
 use std::collections::{BTreeMap, BTreeSet};
@@ -82,40 +82,48 @@ impl SimStorage {
     }
 
     /// Kubernetes knows only the name of the node, and not what is on its disk.
-    fn local_copy(&self, env: &impl StorageEnv, set: &ReplicaSet) -> Vec<CopyView> {
+    fn local_copy(&self, env: &impl StorageEnv, set: &ReplicaSet) -> Vec<VolumeReplicaView> {
         let copy = |at: usize| {
             let id = &self.nodes[at].spec.id;
             let mut named = self.nodes.iter().filter(|(_, node)| node.spec.id == *id);
             match named.any(|(_, node)| env.node(node.spec.machine).is_ready) {
-                true => (at, CopyState::Good),
-                false => (at, CopyState::Unknown),
+                true => (at, VolumeReplicaState::Good),
+                false => (at, VolumeReplicaState::Unknown),
             }
         };
         self.by_machine(set.nodes().map(copy))
     }
 
     /// `missed_after`: how long the storage takes to miss a copy.
-    fn copies(&self, env: &impl StorageEnv, set: &ReplicaSet, missed_after: Span) -> Vec<CopyView> {
+    fn copies(
+        &self,
+        env: &impl StorageEnv,
+        set: &ReplicaSet,
+        missed_after: Span,
+    ) -> Vec<VolumeReplicaView> {
         self.by_machine(set.replicas.iter().map(|replica| {
             let is_there = env.node(self.nodes[replica.node].spec.machine).is_ready
                 && !replica.is_away_for(env.now(), missed_after);
             let state = match (is_there, replica.lacks) {
-                (true, 0) => CopyState::Good,
-                (true, _) => CopyState::Rebuilding,
-                (false, _) => CopyState::Unknown,
+                (true, 0) => VolumeReplicaState::Good,
+                (true, _) => VolumeReplicaState::Rebuilding,
+                (false, _) => VolumeReplicaState::Unknown,
             };
             (replica.node, state)
         }))
     }
 
     /// The best copy under each name, in order.
-    fn by_machine(&self, copies: impl Iterator<Item = (usize, CopyState)>) -> Vec<CopyView> {
-        let mut best: BTreeMap<&ResourceId, CopyState> = BTreeMap::new();
+    fn by_machine(
+        &self,
+        copies: impl Iterator<Item = (usize, VolumeReplicaState)>,
+    ) -> Vec<VolumeReplicaView> {
+        let mut best: BTreeMap<&ResourceId, VolumeReplicaState> = BTreeMap::new();
         for (node, state) in copies {
             let known = best.entry(&self.nodes[node].spec.id).or_insert(state);
             *known = state.min(*known);
         }
-        let view = |(machine, state): (&ResourceId, CopyState)| CopyView {
+        let view = |(machine, state): (&ResourceId, VolumeReplicaState)| VolumeReplicaView {
             machine: machine.clone(),
             state,
         };
@@ -155,8 +163,8 @@ impl SimStorage {
         let copies = monitors.members.iter().map(|monitor| {
             let is_ready = env.node(self.nodes[monitor.node].spec.machine).is_ready;
             match is_ready && monitor.out_since.is_none() {
-                true => (monitor.node, CopyState::Good),
-                false => (monitor.node, CopyState::Unknown),
+                true => (monitor.node, VolumeReplicaState::Good),
+                false => (monitor.node, VolumeReplicaState::Unknown),
             }
         });
         VolumeView {

@@ -9,7 +9,7 @@ use crate::serving::ServingEvent;
 use crate::traffic::{RequestId, TrafficEvent, TrafficNote};
 use quorate_model::call::{CallId, CallResult};
 use quorate_model::resource::ResourceId;
-use quorate_node::{NodeAnswer, NodeResult};
+use quorate_node::{NodeResponse, NodeResult};
 use quorate_node_model::NodeEffect;
 
 /// An event in the queue.
@@ -100,7 +100,7 @@ pub(crate) enum ModelEffect {
     Cloud(cloud::CloudEffect),
     Node(EndpointId, NodeEffect),
     /// A node has ended the step of a call to the cluster.
-    StepEnded(u64, Box<NodeResult<NodeAnswer>>),
+    StepEnded(u64, Box<NodeResult<NodeResponse>>),
     /// A fault comes before the next change on a node: it reboots, or else the orchestrator dies.
     Interrupted {
         endpoint: EndpointId,

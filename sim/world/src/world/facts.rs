@@ -165,7 +165,9 @@ impl WorldView<'_> {
             }
         }
         let counts = counts.into_iter();
-        counts.map(|(it, n)| ClusterFact::Copies(it, n)).collect()
+        counts
+            .map(|(it, n)| ClusterFact::DataGuard(it, n))
+            .collect()
     }
 
     /// The pods of a workload, and the workload itself. Nothing if it is not deployed.

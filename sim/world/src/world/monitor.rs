@@ -30,7 +30,7 @@ pub enum Invariant {
     /// Members change one at a time, and no change or restart leaves fewer than a quorum healthy.
     Guard,
     /// The orchestrator destroys no last copy of a volume, unless the manifest allows that.
-    Copies,
+    DataGuard,
     /// The orchestrator deletes only a machine that an accepted manifest has dropped, that the autoscaler has given
     /// up, or that has shown no sign of life for the whole repair timeout.
     Deletion,

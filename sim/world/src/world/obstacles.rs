@@ -117,7 +117,7 @@ impl WorldView<'_> {
         let hub = self
             .shared
             .net
-            .hub_between(a, b)
+            .relay_node_between(a, b)
             .filter(|hub| lost.contains(hub));
         let [a, b] = [a, b].map(|endpoint| self.shared.label(endpoint));
         let (why, place) = match hub.map(|hub| self.shared.label(hub)) {

@@ -26,7 +26,7 @@ use machine_faults::MachineFaults;
 use maintenance::SimMaintenance;
 use mesh::MeshEnd;
 use processes::MachineProcesses;
-use quorate_failover::AgentSettings;
+use quorate_failover::FailoverSettings;
 use quorate_manifest::manifest::{Distance, Maintenance, Manifest};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::catalog::{Distances, csv_line};
@@ -67,7 +67,7 @@ pub(crate) struct SimMachine {
     /// Its API proxy, if it is a node.
     pub(super) proxy: Option<Arc<Resource>>,
     /// The settings of its failover agent.
-    pub(super) failover: Option<AgentSettings>,
+    pub(super) failover: Option<FailoverSettings>,
     /// What else that agent does.
     pub(super) duties: AgentDuties,
     /// Its kubelet has its connection to the API server on this machine, which has lost its member of etcd.
@@ -338,7 +338,7 @@ impl SharedState {
     }
 
     /// The machine, if it is on.
-    pub(crate) fn living_machine(&self, endpoint: EndpointId) -> Option<&SimMachine> {
+    pub(crate) fn running_machine(&self, endpoint: EndpointId) -> Option<&SimMachine> {
         self.machine(endpoint).filter(|_| self.is_alive(endpoint))
     }
 

@@ -137,7 +137,7 @@ impl<R: JobRunner> ClusterAccess<R> {
 
     /// The newest certificate authorities that any control plane has, also if nothing uses them yet.
     /// Without the key of service accounts.
-    pub(crate) async fn newest_authorities(
+    pub(crate) async fn newest_cas(
         &self,
         addresses: &PublicAddresses,
     ) -> Result<ClusterAuthorities, ApiError> {

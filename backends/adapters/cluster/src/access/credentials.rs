@@ -7,7 +7,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use quorate_hosts::{JobOutput, MachineJob};
 use quorate_model::call::{ApiError, ClusterCa, ErrorClass};
-use quorate_node::{InitialAuthorities, IssuedCertificate};
+use quorate_node::{InitialCas, IssuedCertificate};
 use std::fmt;
 use std::time::Duration;
 use zeroize::{Zeroize as _, Zeroizing};
@@ -108,7 +108,7 @@ impl ClientCredentials {
 }
 
 /// The certificate authorities of a new cluster.
-pub(super) fn initial_ca(found: &InitialAuthorities) -> Result<ClusterCa, ApiError> {
+pub(super) fn initial_ca(found: &InitialCas) -> Result<ClusterCa, ApiError> {
     let hash = |pem: &str, name| {
         let all = Certificates::parse(pem.as_bytes());
         all.map(|it| it.hash()).ok_or_else(|| unreadable(name))
@@ -191,7 +191,7 @@ pub(super) mod tests {
         assert_eq!(read.etcd_ca.pem(), all()[3].1);
         assert_eq!(*read.etcd_identity, all()[4].1.clone() + &all()[5].1);
         assert_eq!(format!("{read:?}"), "Credentials(..)");
-        let initial = initial_ca(&InitialAuthorities {
+        let initial = initial_ca(&InitialCas {
             kubernetes: all()[0].1.clone(),
             etcd: all()[3].1.clone(),
         })

@@ -7,7 +7,7 @@ use quorate_hosts::JobRunner;
 use quorate_manifest::manifest::Role;
 use quorate_model::call::{ApiError, ClusterCa, ErrorClass};
 use quorate_model::resource::ResourceId;
-use quorate_node::InitialAuthorities;
+use quorate_node::InitialCas;
 use std::collections::BTreeSet;
 use std::sync::{MutexGuard, PoisonError};
 
@@ -78,7 +78,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 
     /// Takes the certificate authorities of a cluster that was just initialised.
-    pub(crate) fn set_initial_ca(&self, found: &InitialAuthorities) -> Result<(), ApiError> {
+    pub(crate) fn set_initial_ca(&self, found: &InitialCas) -> Result<(), ApiError> {
         *self.lock_ca() = KnownCa::new(credentials::initial_ca(found)?);
         Ok(())
     }
@@ -175,7 +175,7 @@ mod tests {
         let access = access(&Arc::default());
         access.keep_ca(&shown);
         assert_eq!(access.cluster_ca(), (Some(shown.cluster_ca()), None));
-        let mut initial = InitialAuthorities {
+        let mut initial = InitialCas {
             kubernetes: pem("CERTIFICATE", "of another cluster"),
             etcd: pem("CERTIFICATE", "of its etcd"),
         };

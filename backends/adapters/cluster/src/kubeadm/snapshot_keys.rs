@@ -8,7 +8,7 @@ use quorate_hosts::JobRunner;
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
-use quorate_node::{EncryptionKey, KEY_FILE, KeyFile, KeySource, SHORT_PATIENCE, key_file};
+use quorate_node::{EncryptionKey, KEY_FILE, KeyFile, KeySource, SHORT_TIMEOUT, key_file};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::path::Path;
@@ -171,7 +171,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
         keys: &RestoredKeys,
     ) -> Result<(), ApiError> {
         let (node, file) = (
-            self.access.node(onto, addresses, SHORT_PATIENCE)?,
+            self.access.node(onto, addresses, SHORT_TIMEOUT)?,
             keys.file.to_string(),
         );
         Box::pin(quorate_node::restore_keys(node, &file, keys.encrypted))
@@ -208,7 +208,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
         machine: &ResourceId,
         addresses: &PublicAddresses,
     ) -> Result<StoredKeys, ApiError> {
-        let node = self.access.node(machine, addresses, SHORT_PATIENCE)?;
+        let node = self.access.node(machine, addresses, SHORT_TIMEOUT)?;
         let found = Box::pin(quorate_node::read_keys(node, false)).await?.value;
         Ok(StoredKeys {
             source: found.source,

@@ -7,7 +7,7 @@ use crate::access::{ClientCredentials, PublicAddresses};
 use quorate_hosts::JobRunner;
 use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, ErrorClass};
-use quorate_node::{ClientCertificate, SHORT_PATIENCE};
+use quorate_node::{ClientCertificate, SHORT_TIMEOUT};
 use std::time::Duration;
 
 /// The longest name in a certificate (RFC 5280, ub-common-name).
@@ -108,9 +108,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
     ) -> Result<String, ApiError> {
         let endpoint = self.endpoint(addresses)?;
         let route = self.access.route(addresses, None).await?;
-        let node = self
-            .access
-            .node(&route.machine, addresses, SHORT_PATIENCE)?;
+        let node = self.access.node(&route.machine, addresses, SHORT_TIMEOUT)?;
         let issued = Box::pin(quorate_node::issue_certificate(node, user.0.clone())).await?;
         let issued = ClientCredentials::of(issued.value)?;
         let user = KubeconfigUser {

@@ -2,16 +2,16 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use quorate_node::{NodeAnswer, NodeFiles, NodeStep};
+use quorate_node::{NodeFiles, NodeResponse, NodeStep};
 
 /// None if the output has another form, or was cut.
-pub(super) fn read(step: &NodeStep, printed: &str) -> Option<NodeAnswer> {
+pub(super) fn read(step: &NodeStep, printed: &str) -> Option<NodeResponse> {
     let (output, end) = printed.rsplit_once('\n')?;
     let (code, errors) = end.split_once(' ')?;
-    let mut answer = NodeAnswer {
+    let mut answer = NodeResponse {
         has_failed: code.parse::<u8>().ok()? != 0,
         errors: decoded(errors)?,
-        ..NodeAnswer::default()
+        ..NodeResponse::default()
     };
     match step {
         NodeStep::Read { .. } => answer.files = files(output)?,

@@ -5,7 +5,8 @@ use base64::engine::general_purpose::STANDARD;
 use quorate_hosts::{MachineJob, shell_quoted};
 use quorate_model::graph::API_PROXY_PORT;
 use quorate_node::{
-    ApiObject, ApiRequest, ApiRoute, Component, EtcdStep, FileChange, KubeadmRun, NodeStep, paths,
+    ApiRoute, ClusterObject, ClusterRequest, Component, EtcdStep, FileChange, KubeadmRun, NodeStep,
+    paths,
 };
 use std::time::Duration;
 
@@ -88,7 +89,7 @@ impl StepScript {
             NodeStep::Etcd(EtcdStep::Upload(file, _)) => input = Some(file.as_path()),
             NodeStep::Etcd(_)
             | NodeStep::Change(_)
-            | NodeStep::Api(_, ApiRequest::RewriteSecrets) => {}
+            | NodeStep::Api(_, ClusterRequest::RewriteSecrets) => {}
             _ if self.lock.is_some() => limit = limit.min(STEP_LIMIT + LOCK_TIMEOUT),
             _ => limit = limit.min(STEP_LIMIT),
         }
@@ -171,7 +172,7 @@ impl StepScript {
 fn only_reads(step: &NodeStep) -> bool {
     matches!(
         step,
-        NodeStep::Read { .. } | NodeStep::Api(_, ApiRequest::IsReady | ApiRequest::Get(_))
+        NodeStep::Read { .. } | NodeStep::Api(_, ClusterRequest::IsReady | ClusterRequest::Get(_))
     )
 }
 
@@ -207,7 +208,7 @@ fn kubeadm(run: &KubeadmRun) -> String {
         + &changes(&run.then)
 }
 
-fn api(route: ApiRoute, request: &ApiRequest) -> String {
+fn api(route: ApiRoute, request: &ClusterRequest) -> String {
     let proxy = format!("https://127.0.0.1:{API_PROXY_PORT}");
     let (kubeconfig, server, timeout) = match route {
         ApiRoute::Local => (paths::ADMIN_CONF, "https://127.0.0.1:6443", "20s"),
@@ -230,47 +231,47 @@ fn api(route: ApiRoute, request: &ApiRequest) -> String {
         kubectl("get --all-namespaces", &[kinds, "-l", others, "-o", &form])
     };
     match request {
-        ApiRequest::IsReady => kubectl("get --raw /readyz", &[]),
-        ApiRequest::Get(object) => kubectl("get --raw", &[&url(object)]),
-        ApiRequest::Delete(object) => kubectl("delete --raw", &[&url(object)]),
-        ApiRequest::Patch(object, patch) => {
+        ClusterRequest::IsReady => kubectl("get --raw /readyz", &[]),
+        ClusterRequest::Get(object) => kubectl("get --raw", &[&url(object)]),
+        ClusterRequest::Delete(object) => kubectl("delete --raw", &[&url(object)]),
+        ClusterRequest::Patch(object, patch) => {
             let (namespace, patch) = (object.namespace.as_deref(), patch.to_string());
             let options = ["-n", namespace.unwrap_or("default"), "-p", &patch];
             let target = ["--", &object.resource, &object.name];
             kubectl("patch --type=merge", &[&options[..], &target].concat())
         }
-        ApiRequest::AwaitReady(node) => {
+        ClusterRequest::AwaitReady(node) => {
             kubectl("wait --for=condition=Ready --timeout=3s node", &[node])
         }
-        ApiRequest::RestartKubeProxy => {
+        ClusterRequest::RestartKubeProxy => {
             kubectl("-n kube-system rollout restart daemonset kube-proxy", &[])
         }
-        ApiRequest::ListEtcdImages => {
+        ClusterRequest::ListEtcdImages => {
             let form = each("{.spec.containers[0].image}");
             kubectl("-n kube-system get pods -l component=etcd -o", &[&form])
         }
-        ApiRequest::ListWorkloads => marked(
+        ClusterRequest::ListWorkloads => marked(
             "deployments,daemonsets,statefulsets",
             ".kind",
             ".spec.template",
             "",
         ),
-        ApiRequest::ListPods => marked(
+        ClusterRequest::ListPods => marked(
             "pods",
             ".metadata.ownerReferences[0].kind",
             "",
             " {.status.phase} {.metadata.creationTimestamp}",
         ),
-        ApiRequest::KeysInUse => {
+        ClusterRequest::KeysInUse => {
             let name = "apiserver_encryption_config_controller_last_config_info";
             line("answer metric", [name, kubeconfig, server])
         }
-        ApiRequest::RewriteSecrets => line("answer rewrite_secrets", [kubeconfig, server]),
+        ClusterRequest::RewriteSecrets => line("answer rewrite_secrets", [kubeconfig, server]),
     }
 }
 
 /// The path of an object of the core group.
-fn url(object: &ApiObject) -> String {
+fn url(object: &ClusterObject) -> String {
     let namespace = object.namespace.as_ref();
     let namespace = namespace.map_or_else(String::new, |it| format!("/namespaces/{it}"));
     format!("/api/v1{namespace}/{}/{}", object.resource, object.name)

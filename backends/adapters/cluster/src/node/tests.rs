@@ -6,8 +6,8 @@ use quorate_hosts::MachineJob;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_node::{
-    ApiObject, ApiRequest, ApiRoute, EtcdStep, FileChange, KubeadmCommand, KubeadmRun, NodeAnswer,
-    NodeDriver, NodeStep, Pending,
+    ApiRoute, ClusterObject, ClusterRequest, EtcdStep, FileChange, KubeadmCommand, KubeadmRun,
+    NodeDriver, NodeResponse, NodeStep, Pending,
 };
 use quorate_testing::{wait_until, write_program};
 use std::fs;
@@ -82,7 +82,7 @@ impl LocalShell {
         shell.process_group(0).spawn().unwrap()
     }
 
-    fn take(&mut self, step: &NodeStep) -> Result<NodeAnswer, ApiError> {
+    fn take(&mut self, step: &NodeStep) -> Result<NodeResponse, ApiError> {
         let mut child = self.start(step);
         while let Some(at) = self.cut_at.filter(|_| child.try_wait().unwrap().is_none()) {
             if Instant::now() >= at {
@@ -96,7 +96,7 @@ impl LocalShell {
             Some(0) => {
                 let answer = answer::read(step, &String::from_utf8_lossy(&output.stdout)).unwrap();
                 let at = Time::ZERO + super::span(self.begun.elapsed());
-                return Ok(NodeAnswer { at, ..answer });
+                return Ok(NodeResponse { at, ..answer });
             }
             Some(73) => ErrorClass::Exists,
             Some(75) => ErrorClass::Busy,
@@ -109,7 +109,7 @@ impl LocalShell {
     }
 
     /// Begins a procedure that has the machine to itself.
-    fn lock(&mut self) -> Result<NodeAnswer, ApiError> {
+    fn lock(&mut self) -> Result<NodeResponse, ApiError> {
         self.take(&NodeStep::Read {
             lock: Some(self.path("run")),
             texts: Vec::new(),
@@ -125,7 +125,7 @@ fn kill(child: &Child) {
 }
 
 impl NodeDriver for LocalShell {
-    fn step<'a>(&'a mut self, _: &'static str, step: &'a NodeStep) -> Pending<'a, NodeAnswer> {
+    fn step<'a>(&'a mut self, _: &'static str, step: &'a NodeStep) -> Pending<'a, NodeResponse> {
         Box::pin(std::future::ready(self.take(step)))
     }
 }
@@ -322,7 +322,7 @@ fn secrets_that_others_have_changed_meanwhile_count_as_written() {
         "kubectl",
         "case $* in *' get '*) echo all ;; *) cat >got; cat errors >&2; exit 1 ;; esac",
     );
-    let rewrite = NodeStep::Api(ApiRoute::Local, ApiRequest::RewriteSecrets);
+    let rewrite = NodeStep::Api(ApiRoute::Local, ClusterRequest::RewriteSecrets);
     for (errors, fails) in [
         ("(Conflict)\n(NotFound)\n", false),
         ("(Conflict)\n(Forbidden)\n", true),
@@ -344,21 +344,21 @@ fn secrets_that_others_have_changed_meanwhile_count_as_written() {
 fn requests_name_their_server_and_their_object() {
     let (_folder, mut shell) = shell();
     shell.program("kubectl", "printf '%s|' \"$@\"");
-    let get = |route, object| NodeStep::Api(route, ApiRequest::Get(object));
+    let get = |route, object| NodeStep::Api(route, ClusterRequest::Get(object));
     for (step, expected) in [
         (
-            get(ApiRoute::Kubelet, ApiObject::node("shop-w-1")),
+            get(ApiRoute::Kubelet, ClusterObject::node("shop-w-1")),
             "--kubeconfig|/etc/kubernetes/kubelet.conf|--request-timeout|10s|get|--raw|/api/v1/nodes/shop-w-1|",
         ),
         (
-            get(ApiRoute::Proxy, ApiObject::new("pods", "a", "b")),
+            get(ApiRoute::Proxy, ClusterObject::new("pods", "a", "b")),
             "--kubeconfig|/etc/kubernetes/admin.conf|--server|https://127.0.0.1:7443|--request-timeout|20s|get|\
              --raw|/api/v1/namespaces/a/pods/b|",
         ),
     ] {
         assert_eq!(shell.take(&step).unwrap().output, expected);
     }
-    for list in [ApiRequest::ListWorkloads, ApiRequest::ListPods] {
+    for list in [ClusterRequest::ListWorkloads, ClusterRequest::ListPods] {
         let output = shell
             .take(&NodeStep::Api(ApiRoute::Local, list))
             .unwrap()

@@ -8,7 +8,7 @@ use k8s_openapi::api::core::v1::{
     Node, NodeSelectorRequirement, NodeSelectorTerm, PersistentVolume, Pod,
 };
 use kube::ResourceExt as _;
-use quorate_model::call::{CopyState, VolumeSystem, VolumeView};
+use quorate_model::call::{VolumeReplicaState, VolumeSystem, VolumeView};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The nodes of the pods that use each claim.
@@ -69,16 +69,16 @@ fn nodes_of<'a>(
     volume: &'a PersistentVolume,
     places: &Places<'a>,
     users: &ClaimNodes<'a>,
-) -> (BTreeSet<&'a str>, CopyState) {
+) -> (BTreeSet<&'a str>, VolumeReplicaState) {
     let replicated = [longhorn::DRIVER, ceph::DRIVERS].map(|driver| of_driver(volume, driver));
     if replicated.iter().any(Option::is_some) {
-        return (BTreeSet::new(), CopyState::Unknown);
+        return (BTreeSet::new(), VolumeReplicaState::Unknown);
     }
     let terms = terms(volume);
     let mut possible = named_nodes(terms, places);
     // A driver that lists several nodes reaches its volume over the network.
     if !is_path(volume) && possible.len() != 1 {
-        return (BTreeSet::new(), CopyState::Unknown);
+        return (BTreeSet::new(), VolumeReplicaState::Unknown);
     }
     if possible.is_empty() {
         let nodes: Vec<&Node> = match terms {
@@ -91,9 +91,9 @@ fn nodes_of<'a>(
         possible.extend(nodes.iter().filter_map(|it| it.metadata.name.as_deref()));
     }
     match claim(volume).and_then(|claim| users.get(&claim)) {
-        _ if possible.len() == 1 && !terms.is_empty() => (possible, CopyState::Good),
-        Some(nodes) => (nodes.clone(), CopyState::Good),
-        None => (possible, CopyState::Unknown),
+        _ if possible.len() == 1 && !terms.is_empty() => (possible, VolumeReplicaState::Good),
+        Some(nodes) => (nodes.clone(), VolumeReplicaState::Good),
+        None => (possible, VolumeReplicaState::Unknown),
     }
 }
 

@@ -4,7 +4,7 @@ use crate::api::{is_control_plane, node_ready};
 use crate::names;
 use k8s_openapi::api::core::v1::Node;
 use kube::ResourceExt as _;
-use quorate_model::call::{CopyState, CopyView};
+use quorate_model::call::{VolumeReplicaState, VolumeReplicaView};
 use quorate_model::resource::ResourceId;
 use quorate_model::scheduling::WORKER;
 use std::collections::BTreeMap;
@@ -64,20 +64,20 @@ impl<'a> Places<'a> {
     /// counts.
     pub(super) fn copies<'n>(
         &self,
-        on_nodes: impl IntoIterator<Item = (&'n str, CopyState)>,
-    ) -> Vec<CopyView> {
+        on_nodes: impl IntoIterator<Item = (&'n str, VolumeReplicaState)>,
+    ) -> Vec<VolumeReplicaView> {
         let mut best = BTreeMap::new();
         for (name, state) in on_nodes {
             let state = match self.is_ready(name) {
                 true => state,
-                false => CopyState::Unknown,
+                false => VolumeReplicaState::Unknown,
             };
             let foreign = || ResourceId::new(format!("{}/node-{name}/0", self.cluster));
             let machine = self.machine(name).unwrap_or_else(foreign);
             let known = best.entry(machine).or_insert(state);
             *known = state.min(*known);
         }
-        let copy = |(machine, state)| CopyView { machine, state };
+        let copy = |(machine, state)| VolumeReplicaView { machine, state };
         best.into_iter().map(copy).collect()
     }
 }

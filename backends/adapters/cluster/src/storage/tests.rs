@@ -150,7 +150,7 @@ fn copies(volume: &VolumeView) -> String {
 }
 
 /// The copies of all entries with this name.
-fn copies_of(data: &DataView, name: &str) -> Vec<String> {
+fn volume_replicas_of(data: &DataView, name: &str) -> Vec<String> {
     let volumes = data.volumes.iter().filter(|volume| volume.name == name);
     volumes.map(copies).collect()
 }
@@ -216,7 +216,10 @@ async fn both_systems_are_guarded_if_both_are_installed() {
     lab.install_longhorn();
     lab.install_ceph();
     let data = lab.data().await;
-    assert_eq!(copies_of(&data, "pv-db"), ["1:Good 2:Good 3:Good"]);
-    assert_eq!(copies_of(&data, "replicated"), ["1:Good 2:Good 3:Good"]);
+    assert_eq!(volume_replicas_of(&data, "pv-db"), ["1:Good 2:Good 3:Good"]);
+    assert_eq!(
+        volume_replicas_of(&data, "replicated"),
+        ["1:Good 2:Good 3:Good"]
+    );
     assert_eq!(storage_nodes(&data), [1, 2, 3, 4].map(worker));
 }

@@ -15,8 +15,9 @@ use quorate_model::call::{ApiError, ErrorClass};
 use quorate_name_server::check::CheckTarget;
 use quorate_vendor_http::aws::{self, AwsSignature};
 use quorate_vendor_http::http::{
-    ApiBody, ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, FieldError, QueryPairs,
-    RateLimitReset, RefusalMeaning, RequestLimit, ResponseFormat, from_text, typed_field,
+    ApiBody, ApiClient, ApiDialect, ApiRefusal, ApiRequestLimit, ApiTimeouts, FieldError,
+    HttpRequest, QueryPairs, RateLimitReset, RefusalMeaning, ResponseFormat, from_text,
+    typed_field,
 };
 use quorate_vendor_http::xml::{XmlElement, element};
 use records::{RecordSet, plain_name, read_all, record_sets};
@@ -42,7 +43,7 @@ const NAMESPACE: &str = "https://route53.amazonaws.com/doc/2013-04-01/";
 
 /// An account has five requests a second. A cluster's names need so few that they go out at once, and at that
 /// rate only after a refusal.
-const LIMIT: RequestLimit<'static> = RequestLimit {
+const LIMIT: ApiRequestLimit<'static> = ApiRequestLimit {
     counted: "requests",
     at_once: 1_000,
     interval: Duration::from_millis(200),
@@ -163,10 +164,10 @@ impl Route53 {
             .with_attribute("xmlns", NAMESPACE)
             .with_children([batch]);
         let (path, document) = (format!("{}/", records_of(zone)), request.write());
-        let request = ApiRequest {
+        let request = HttpRequest {
             body: ApiBody::Xml(&document),
             action: Some("ChangeResourceRecordSets"),
-            ..ApiRequest::change(Method::POST, &path)
+            ..HttpRequest::change(Method::POST, &path)
         };
         self.api.send(request).await?;
         Ok(())
@@ -288,10 +289,10 @@ impl HostedZoneApi for Route53 {
         target: &CheckTarget,
     ) -> Result<String, ApiError> {
         let document = health_checks::creation(reference, target).write();
-        let request = ApiRequest {
+        let request = HttpRequest {
             body: ApiBody::Xml(&document),
             action: Some("CreateHealthCheck"),
-            ..ApiRequest::change(Method::POST, health_checks::PATH)
+            ..HttpRequest::change(Method::POST, health_checks::PATH)
         };
         let answer = self.api.send(request).await?.body;
         let check: HealthCheck =
@@ -301,9 +302,9 @@ impl HostedZoneApi for Route53 {
 
     async fn delete_health_check(&self, id: &str) -> Result<(), ApiError> {
         let path = format!("{}/{id}", health_checks::PATH);
-        let request = ApiRequest {
+        let request = HttpRequest {
             action: Some("DeleteHealthCheck"),
-            ..ApiRequest::change(Method::DELETE, &path)
+            ..HttpRequest::change(Method::DELETE, &path)
         };
         self.api.send(request).await.map(drop)
     }

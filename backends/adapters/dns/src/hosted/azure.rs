@@ -8,7 +8,7 @@ use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_vendor_http::azure::{AzureAccount, DIALECT, account};
 use quorate_vendor_http::http::{
-    ApiBody, ApiClient, ApiRequest, ApiTimeouts, FieldError, typed, typed_field,
+    ApiBody, ApiClient, ApiTimeouts, FieldError, HttpRequest, typed, typed_field,
 };
 use reqwest::Method;
 use serde::Deserialize;
@@ -80,14 +80,14 @@ impl AzureDns {
         condition: Option<(&'static str, &str)>,
     ) -> Result<(), ApiError> {
         let query = [("api-version".to_owned(), VERSION.to_owned())];
-        let request = ApiRequest {
+        let request = HttpRequest {
             query: &query,
             headers: condition.as_slice(),
             body: match body {
                 Value::Null => ApiBody::Empty,
                 body => ApiBody::Json(body),
             },
-            ..ApiRequest::change(method, path)
+            ..HttpRequest::change(method, path)
         };
         self.api.send(request).await.map(drop)
     }

@@ -6,7 +6,7 @@ use quorate_hosts::{MachineAdapter, SshTimeouts};
 use quorate_manifest::manifest::Protocol;
 use quorate_model::call::{CallResult, ErrorClass, MachineReport, Reply, Verb};
 use quorate_model::resource::{
-    ClusterPorts, Kind, MachineAccess, OpenPort, PacketFilter, ResourceSpec,
+    ClusterPorts, HostFirewall, Kind, MachineAccess, OpenPort, ResourceSpec,
 };
 use quorate_testing::wait_until;
 use std::time::Duration;
@@ -124,7 +124,7 @@ fn port(port: u16, from: &[&str]) -> OpenPort {
     }
 }
 
-fn filtered(filter: PacketFilter) -> MachineAccess {
+fn filtered(filter: HostFirewall) -> MachineAccess {
     MachineAccess {
         filter,
         ..MachineAccess::default()
@@ -149,7 +149,7 @@ async fn own_server_closes_only_ports_of_the_cluster() {
     // A load balancer may have a port among the others.
     let access = MachineAccess {
         ports: vec![port(30080, &[])],
-        ..filtered(PacketFilter::Only(cluster))
+        ..filtered(HostFirewall::Only(cluster))
     };
     lab.admit(access).await.unwrap();
     assert!(lab.is_sound().await);
@@ -183,7 +183,7 @@ async fn machine_of_an_earlier_release_stays_open_until_a_filter_is_wanted() {
     let earlier = "nft delete table inet quorate; rm -r /var/lib/quorate/access";
     lab.machine().by_hand(earlier);
     assert!(lab.report().await.unfiltered && !lab.is_sound().await);
-    let later = lab.admit(filtered(PacketFilter::Later)).await.unwrap();
+    let later = lab.admit(filtered(HostFirewall::Later)).await.unwrap();
     let asks = later
         .notes()
         .iter()
@@ -224,7 +224,7 @@ async fn machine_lets_in_what_its_spec_opens() {
         assert!(lab.is_sound().await, "{change}");
         assert_eq!(lab.open(&all), [22, 443], "{change}");
     }
-    lab.admit(filtered(PacketFilter::Off)).await.unwrap();
+    lab.admit(filtered(HostFirewall::Off)).await.unwrap();
     assert!(lab.is_sound().await);
     assert_eq!(lab.open(&all), all);
     lab.admit(access).await.unwrap();

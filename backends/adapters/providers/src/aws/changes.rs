@@ -4,7 +4,7 @@ use super::AwsApi;
 use super::network::NetworkOrder;
 use super::query::Parameters;
 use super::security_groups::Member;
-use crate::cloud::{ApiChange, ApiObject};
+use crate::cloud::{ApiChange, CloudObject};
 use quorate_adapter_contract::labels;
 use quorate_model::call::ApiError;
 use quorate_model::resource::ResourceId;
@@ -26,13 +26,13 @@ fn several(name: &str, body: Value) -> ApiChange {
 }
 
 /// Gives a VPC the parts and tags of an order that [`NetworkOrder::body`] made.
-pub(super) fn network_change(vpc: &ApiObject, order: &Value) -> ApiChange {
+pub(super) fn network_change(vpc: &CloudObject, order: &Value) -> ApiChange {
     several(COMPLETE_NETWORK, json!({"vpc": vpc.body, "order": order}))
 }
 
 /// Puts an instance into the group for a role's firewall, or takes it from there; none if it is as wanted.
 pub(super) fn role_change(
-    instance: &ApiObject,
+    instance: &CloudObject,
     firewall: &ResourceId,
     member: bool,
 ) -> Result<Option<ApiChange>, FieldError> {
@@ -54,7 +54,7 @@ pub(super) fn role_change(
 }
 
 /// Takes all instances out of a group.
-pub(super) fn group_exit(group: &ApiObject) -> ApiChange {
+pub(super) fn group_exit(group: &CloudObject) -> ApiChange {
     let body = json!({"region": group.body["region"], "group": group.id});
     several(EMPTY_GROUP, body)
 }

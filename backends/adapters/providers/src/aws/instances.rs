@@ -7,7 +7,7 @@ use super::machine_types::zones_with;
 use super::query::Parameters;
 use super::{AwsApi, GROUPS};
 use crate::cloud::{
-    ApiCollection, ApiObject, CloudAdapter, LabelMap, MachineOrder, MachineView, VendorApi,
+    ApiCollection, CloudAdapter, CloudObject, LabelMap, MachineOrder, MachineView, VendorApi,
 };
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -75,7 +75,7 @@ pub(super) struct InstanceState {
 }
 
 /// Leaves the image out: a name leads to another one with each release.
-pub(super) fn view(instance: &ApiObject) -> Result<MachineView, FieldError> {
+pub(super) fn view(instance: &CloudObject) -> Result<MachineView, FieldError> {
     let instance: Instance = instance.read()?;
     let (public, status) = (instance.ip_address, instance.instance_state.name.as_str());
     Ok(MachineView {
@@ -237,7 +237,7 @@ impl AwsApi {
     pub(super) async fn has_users(
         &self,
         of: &ApiCollection,
-        object: &ApiObject,
+        object: &CloudObject,
     ) -> Result<bool, ApiError> {
         let region = &object.read::<Located>()?.region;
         let users = [user_filter(of, object)];
@@ -283,7 +283,7 @@ fn instance_of(region: &str, reservation: Reservation) -> Result<Value, FieldErr
 }
 
 /// The filter for instances that need an object.
-fn user_filter(of: &ApiCollection, object: &ApiObject) -> (String, String) {
+fn user_filter(of: &ApiCollection, object: &CloudObject) -> (String, String) {
     let name = match *of {
         AwsApi::FIREWALLS => "instance.group-id",
         GROUPS => "placement-group-name",

@@ -4,14 +4,14 @@
 //! of Systems Manager.
 
 use quorate_manifest::time::Span;
-use quorate_vendor_http::http::{ApiRequest, RequestLimit};
+use quorate_vendor_http::http::{ApiRequestLimit, HttpRequest};
 use std::time::Duration;
 
 /// Most buckets have earned a request again by then.
 const PAUSE: Span = Span::from_secs(1);
 
 /// The limit for a request's action.
-pub(super) fn limit<'a>(request: &ApiRequest<'a>) -> Option<RequestLimit<'a>> {
+pub(super) fn limit<'a>(request: &HttpRequest<'a>) -> Option<ApiRequestLimit<'a>> {
     let action = request.action?;
     let (at_once, each_second) = match action {
         "RunInstances" | "StartInstances" => (5, 2),
@@ -21,7 +21,7 @@ pub(super) fn limit<'a>(request: &ApiRequest<'a>) -> Option<RequestLimit<'a>> {
         _ if action.starts_with("Describe") => (100, 20),
         _ => (50, 5),
     };
-    Some(RequestLimit {
+    Some(ApiRequestLimit {
         counted: action,
         at_once,
         interval: Duration::from_secs(1) / each_second,

@@ -7,7 +7,7 @@ use super::dialect::not_known_yet;
 use super::listing::{Located, created, labels_of};
 use super::query::Parameters;
 use super::{AwsApi, GATEWAYS};
-use crate::cloud::{ApiObject, LabelMap, VendorApi};
+use crate::cloud::{CloudObject, LabelMap, VendorApi};
 use ipnet::Ipv4Net;
 use quorate_adapter_contract::labels::{FINGERPRINT, ID, PROVIDER, UID};
 use quorate_model::call::{ApiError, ErrorClass};
@@ -139,7 +139,7 @@ impl AwsApi {
 
     /// Completes a network before its first machine, if its creation was interrupted. It keeps its labels, so
     /// that an update still follows.
-    pub(super) async fn complete_begun(&self, vpc: &ApiObject) -> Result<(), ApiError> {
+    pub(super) async fn complete_begun(&self, vpc: &CloudObject) -> Result<(), ApiError> {
         if !is_begun(&vpc.body, &vpc.all_labels) {
             return Ok(());
         }

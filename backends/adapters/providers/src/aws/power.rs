@@ -6,10 +6,10 @@
 use super::instances::Instance;
 use super::listing::Located;
 use super::query::{Parameters, change};
-use crate::cloud::{ApiObject, MachinePower, PowerRequest};
+use crate::cloud::{CloudObject, PowerOptions, PowerRequest};
 use quorate_vendor_http::http::FieldError;
 
-pub(super) fn of(instance: &ApiObject) -> Result<MachinePower, FieldError> {
+pub(super) fn of(instance: &CloudObject) -> Result<PowerOptions, FieldError> {
     let region = &instance.read::<Located>()?.region;
     let one = Parameters::default().with("InstanceId.1", &instance.id);
     let request = |action: &str, permission| PowerRequest {
@@ -18,11 +18,11 @@ pub(super) fn of(instance: &ApiObject) -> Result<MachinePower, FieldError> {
     };
     Ok(
         match instance.read::<Instance>()?.instance_state.name.as_str() {
-            "running" => MachinePower::On(request("RebootInstances", "ec2:RebootInstances")),
+            "running" => PowerOptions::On(request("RebootInstances", "ec2:RebootInstances")),
             // Also after hibernation.
-            "stopped" => MachinePower::Off(request("StartInstances", "ec2:StartInstances")),
-            "pending" => MachinePower::Starting,
-            other => MachinePower::Changing(other.to_owned()),
+            "stopped" => PowerOptions::Off(request("StartInstances", "ec2:StartInstances")),
+            "pending" => PowerOptions::Starting,
+            other => PowerOptions::Changing(other.to_owned()),
         },
     )
 }

@@ -8,7 +8,7 @@ use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_vendor_http::aws;
 use quorate_vendor_http::aws::AwsSignature;
-use quorate_vendor_http::http::{ApiBody, ApiClient, ApiRequest, ApiTimeouts, from_text, typed};
+use quorate_vendor_http::http::{ApiBody, ApiClient, ApiTimeouts, HttpRequest, from_text, typed};
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -133,7 +133,7 @@ async fn on_demand(
     let mut body =
         json!({"ServiceCode": "AmazonEC2", "FormatVersion": "aws_v1", "Filters": filters});
     for _ in 0..PAGES_MAX {
-        let request = ApiRequest {
+        let request = HttpRequest {
             headers: &[
                 ("content-type", "application/x-amz-json-1.1"),
                 ("x-amz-target", "AWSPriceListService.GetProducts"),
@@ -141,7 +141,7 @@ async fn on_demand(
             body: ApiBody::Json(&body),
             changes: false,
             action: Some("GetProducts"),
-            ..ApiRequest::change(Method::POST, "/")
+            ..HttpRequest::change(Method::POST, "/")
         };
         let page: ProductPage = typed(&api.send(request).await?.body)?;
         for text in &page.price_list {

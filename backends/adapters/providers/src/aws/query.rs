@@ -9,7 +9,7 @@ use quorate_adapter_contract::PreflightProblem;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_vendor_http::aws::{AwsKeySource, AwsSignature};
 use quorate_vendor_http::http::{
-    ApiBody, ApiClient, ApiDialect, ApiRequest, ApiTimeouts, typed_field, unless_missing,
+    ApiBody, ApiClient, ApiDialect, ApiTimeouts, HttpRequest, typed_field, unless_missing,
 };
 use reqwest::Method;
 use serde::Deserialize;
@@ -149,11 +149,11 @@ impl AwsClients {
         let client = self.client("ec2", region)?;
         let whole = parameters.clone().with("Action", action);
         let whole = whole.with("Version", VERSION);
-        let request = ApiRequest {
+        let request = HttpRequest {
             body: ApiBody::Form(&whole.0),
             changes,
             action: Some(action),
-            ..ApiRequest::change(Method::POST, "/")
+            ..HttpRequest::change(Method::POST, "/")
         };
         Ok(client.send(request).await?.body)
     }
@@ -201,11 +201,11 @@ impl AwsClients {
         let action = "GetCallerIdentity";
         let form = Parameters::default().with("Action", action);
         let form = form.with("Version", "2011-06-15");
-        let request = ApiRequest {
+        let request = HttpRequest {
             body: ApiBody::Form(&form.0),
             changes: false,
             action: Some(action),
-            ..ApiRequest::change(Method::POST, "/")
+            ..HttpRequest::change(Method::POST, "/")
         };
         let answer = self.client("sts", region)?.send(request).await?.body;
         let identity = &answer["GetCallerIdentityResult"];
@@ -219,7 +219,7 @@ impl AwsClients {
         name: &str,
     ) -> Result<Option<String>, ApiError> {
         let body = json!({ "Name": name });
-        let request = ApiRequest {
+        let request = HttpRequest {
             headers: &[
                 ("content-type", "application/x-amz-json-1.1"),
                 ("x-amz-target", "AmazonSSM.GetParameter"),
@@ -227,7 +227,7 @@ impl AwsClients {
             body: ApiBody::Json(&body),
             changes: false,
             action: Some("GetParameter"),
-            ..ApiRequest::change(Method::POST, "/")
+            ..HttpRequest::change(Method::POST, "/")
         };
         let answer = self.client("ssm", region)?.send(request).await;
         let answer = unless_missing(answer)?;

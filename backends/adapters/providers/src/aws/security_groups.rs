@@ -8,7 +8,7 @@ use super::listing::shown;
 use super::network::is_begun;
 use super::permissions::{Permissions, permissions_of, rule_changes};
 use super::query::{Parameters, change};
-use crate::cloud::{ApiChange, ApiObject, FirewallRule, LabelMap, VendorApi};
+use crate::cloud::{ApiChange, CloudObject, FirewallRule, LabelMap, VendorApi};
 use quorate_adapter_contract::labels::{self, ID, OwnershipLabels, UID};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
@@ -67,7 +67,7 @@ pub(super) fn body(
 
 /// The changes that give an existing group these rules and labels.
 pub(super) fn changes(
-    group: &ApiObject,
+    group: &CloudObject,
     labels: &LabelMap,
     rules: &BTreeSet<FirewallRule>,
 ) -> Result<Vec<ApiChange>, FieldError> {

@@ -3,7 +3,7 @@
 
 use quorate_model::call::ApiError;
 use quorate_vendor_http::http::{
-    ApiBody, ApiClient, ApiRequest, RequestLimit, typed, unless_missing,
+    ApiBody, ApiClient, ApiRequestLimit, HttpRequest, typed, unless_missing,
 };
 use reqwest::Method;
 use serde::Deserialize;
@@ -33,15 +33,15 @@ fn version(path: &str) -> &'static str {
 
 /// The bucket of a subscription that counts requests with this method. Source: "Understand how Azure Resource Manager
 /// throttles requests".
-pub(super) fn limit(method: &Method) -> RequestLimit<'static> {
+pub(super) fn limit(method: &Method) -> ApiRequestLimit<'static> {
     let (counted, at_once, interval_ms) = match *method {
         Method::GET => ("reads", 250, 40),
         Method::DELETE => ("deletions", 200, 100),
         _ => ("writes", 200, 100),
     };
-    RequestLimit {
+    ApiRequestLimit {
         counted,
-        ..RequestLimit::of_all(at_once, Duration::from_millis(interval_ms))
+        ..ApiRequestLimit::of_all(at_once, Duration::from_millis(interval_ms))
     }
 }
 
@@ -109,14 +109,14 @@ pub(super) async fn change(
     headers: &[(&'static str, &str)],
 ) -> Result<Value, ApiError> {
     let query = [("api-version".to_owned(), version(path).to_owned())];
-    let request = ApiRequest {
+    let request = HttpRequest {
         query: &query,
         headers,
         body: match body {
             Value::Null => ApiBody::Empty,
             body => ApiBody::Json(body),
         },
-        ..ApiRequest::change(method, path)
+        ..HttpRequest::change(method, path)
     };
     Ok(with_plain_id(api.send(request).await?.body))
 }

@@ -2,7 +2,7 @@
 
 use super::rules::SecurityGroup;
 use super::{AzureAdapter, groups, rules, tags};
-use crate::cloud::{ApiChange, ApiObject, DesiredObject, FirewallRule};
+use crate::cloud::{ApiChange, CloudObject, DesiredObject, FirewallRule};
 use quorate_model::call::ApiError;
 use quorate_vendor_http::http::FieldError;
 use reqwest::Method;
@@ -35,7 +35,7 @@ pub(super) async fn body(
 
 /// What gives an existing firewall these rules and its tags.
 pub(super) fn changes(
-    firewall: &ApiObject,
+    firewall: &CloudObject,
     wanted: DesiredObject<'_>,
     everywhere: &BTreeSet<FirewallRule>,
 ) -> Result<Vec<ApiChange>, FieldError> {

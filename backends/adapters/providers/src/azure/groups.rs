@@ -6,7 +6,7 @@
 
 use super::arm::{self, Listed, is_deleting};
 use super::{AzureAdapter, tags};
-use crate::cloud::{ApiCollection, ApiObject, DesiredObject};
+use crate::cloud::{ApiCollection, CloudObject, DesiredObject};
 use quorate_adapter_contract::labels::{self, OwnershipLabels};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
@@ -85,7 +85,7 @@ impl Permission {
 }
 
 /// Refuses unless the caller sees all that is in a group.
-async fn check_sight(cloud: &AzureAdapter, group: &ApiObject) -> Result<(), ApiError> {
+async fn check_sight(cloud: &AzureAdapter, group: &CloudObject) -> Result<(), ApiError> {
     let path = format!("{}/providers/Microsoft.Authorization/permissions", group.id);
     let roles: Vec<Permission> = match arm::list(cloud.api(), &path, &[]).await {
         Err(error) if error.class == ErrorClass::Auth => Vec::new(),
@@ -104,7 +104,7 @@ async fn check_sight(cloud: &AzureAdapter, group: &ApiObject) -> Result<(), ApiE
 }
 
 /// Deletes a group with all of ours in it.
-pub(super) async fn delete(cloud: &AzureAdapter, group: &ApiObject) -> Result<Value, ApiError> {
+pub(super) async fn delete(cloud: &AzureAdapter, group: &CloudObject) -> Result<Value, ApiError> {
     let inside = format!("{}/resources", group.id);
     for object in arm::list::<Value>(cloud.api(), &inside, &[]).await? {
         let labels = OwnershipLabels::from_map(&tags::read(&object));
@@ -132,7 +132,7 @@ pub(super) async fn delete(cloud: &AzureAdapter, group: &ApiObject) -> Result<Va
 /// Deletes a network whose group stays. Usually it disappears with its group.
 pub(super) async fn delete_network(
     cloud: &AzureAdapter,
-    network: &ApiObject,
+    network: &CloudObject,
 ) -> Result<Value, ApiError> {
     let group: Option<Value> = arm::read(cloud.api(), arm::group_of(&network.id), &[]).await?;
     if group.as_ref().is_none_or(is_deleting) {

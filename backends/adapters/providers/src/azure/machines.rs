@@ -4,7 +4,7 @@
 use super::arm::{self, ArmObject, same_id};
 use super::images::image_name;
 use super::{AzureAdapter, tags};
-use crate::cloud::{ApiObject, MachineView};
+use crate::cloud::{CloudObject, MachineView};
 use quorate_model::call::{ApiError, MachineState};
 use quorate_vendor_http::http::{FieldError, Identified, typed};
 use serde::Deserialize;
@@ -181,7 +181,7 @@ struct HardwareProfile {
     vm_size: String,
 }
 
-pub(super) fn view(machine: &ApiObject) -> Result<MachineView, FieldError> {
+pub(super) fn view(machine: &CloudObject) -> Result<MachineView, FieldError> {
     let machine: VirtualMachine = machine.read()?;
     let properties = machine.properties;
     let provisioning = properties.provisioning_state.as_str();

@@ -2,7 +2,7 @@
 
 use super::arm::ArmObject;
 use super::{AzureAdapter, groups, tags};
-use crate::cloud::{ApiChange, ApiObject, DesiredObject};
+use crate::cloud::{ApiChange, CloudObject, DesiredObject};
 use ipnet::Ipv4Net;
 use quorate_model::call::ApiError;
 use quorate_vendor_http::http::FieldError;
@@ -39,7 +39,7 @@ struct Prefixes {
 }
 
 impl Prefixes {
-    fn first(self, network: &ApiObject) -> Result<String, FieldError> {
+    fn first(self, network: &CloudObject) -> Result<String, FieldError> {
         let first = self
             .address_prefix
             .into_iter()
@@ -49,7 +49,7 @@ impl Prefixes {
     }
 }
 
-pub(super) fn range(network: &ApiObject) -> Result<String, FieldError> {
+pub(super) fn range(network: &CloudObject) -> Result<String, FieldError> {
     network
         .read::<ArmObject<Network>>()?
         .properties
@@ -58,7 +58,7 @@ pub(super) fn range(network: &ApiObject) -> Result<String, FieldError> {
 }
 
 /// The range of the subnet. Without one no machine can be made.
-pub(super) fn subnet_range(network: &ApiObject) -> Result<String, FieldError> {
+pub(super) fn subnet_range(network: &CloudObject) -> Result<String, FieldError> {
     let mut subnets = network
         .read::<ArmObject<Network>>()?
         .properties
@@ -91,7 +91,7 @@ pub(super) async fn body(
 
 /// What gives an existing network its subnet and its tags.
 pub(super) fn changes(
-    network: &ApiObject,
+    network: &CloudObject,
     wanted: DesiredObject<'_>,
     cidr: Ipv4Net,
 ) -> Result<Vec<ApiChange>, FieldError> {

@@ -5,7 +5,7 @@
 //! action that keeps the machine on its host.
 
 use super::machines::VirtualMachine;
-use crate::cloud::{ApiChange, ApiObject, MachinePower, PowerRequest};
+use crate::cloud::{ApiChange, CloudObject, PowerOptions, PowerRequest};
 use quorate_vendor_http::http::FieldError;
 use reqwest::Method;
 use serde_json::Value;
@@ -13,7 +13,7 @@ use serde_json::Value;
 const START: &str = "Microsoft.Compute/virtualMachines/start/action";
 const RESTART: &str = "Microsoft.Compute/virtualMachines/restart/action";
 
-pub(super) fn of(machine: &ApiObject) -> Result<MachinePower, FieldError> {
+pub(super) fn of(machine: &CloudObject) -> Result<PowerOptions, FieldError> {
     let request = |action: &str, permission| PowerRequest {
         change: ApiChange {
             method: Method::POST,
@@ -26,14 +26,14 @@ pub(super) fn of(machine: &ApiObject) -> Result<MachinePower, FieldError> {
     let power = shown.power.as_deref().unwrap_or("unknown");
     Ok(
         match (shown.properties.provisioning_state.as_str(), power) {
-            ("Creating", _) => MachinePower::Starting,
-            (_, "running") => MachinePower::On(request("restart", RESTART)),
+            ("Creating", _) => PowerOptions::Starting,
+            (_, "running") => PowerOptions::On(request("restart", RESTART)),
             // Also after hibernation.
             (_, "stopped" | "deallocated") | ("Failed" | "Canceled", "starting") => {
-                MachinePower::Off(request("start", START))
+                PowerOptions::Off(request("start", START))
             }
-            (_, "starting") => MachinePower::Starting,
-            (_, other) => MachinePower::Changing(other.to_owned()),
+            (_, "starting") => PowerOptions::Starting,
+            (_, other) => PowerOptions::Changing(other.to_owned()),
         },
     )
 }

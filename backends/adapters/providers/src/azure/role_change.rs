@@ -4,7 +4,7 @@ use super::arm::{self, same_id};
 use super::machines::{VirtualMachine, ip_configuration};
 use super::rules::{ensure_role_group, role_group};
 use super::{AzureAdapter, tags};
-use crate::cloud::{ApiChange, ApiObject};
+use crate::cloud::{ApiChange, CloudObject};
 use quorate_adapter_contract::labels::{self, OwnershipLabels};
 use quorate_model::call::ApiError;
 use quorate_model::resource::{Kind, ResourceId};
@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 /// The change that puts a machine into the group of a role, or takes it out. [`change_role`] reads it.
 pub(super) fn role_change(
-    machine: &ApiObject,
+    machine: &CloudObject,
     firewall: &ResourceId,
     member: bool,
 ) -> Result<Option<ApiChange>, FieldError> {

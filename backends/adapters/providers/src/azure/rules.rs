@@ -5,7 +5,7 @@
 
 use super::arm::{self, ArmObject, group_of};
 use super::{AzureAdapter, tags};
-use crate::cloud::{ApiObject, DesiredObject, FirewallRule, LabelMap, without_closed};
+use crate::cloud::{CloudObject, DesiredObject, FirewallRule, LabelMap, without_closed};
 use quorate_manifest::manifest::Role;
 use quorate_model::call::ApiError;
 use quorate_model::resource::{ANYWHERE, ResourceSpec, RolePorts};
@@ -66,7 +66,7 @@ pub(super) fn region(wanted: DesiredObject<'_>) -> &str {
 /// The rules for single roles that a spec wants.
 pub(super) fn wanted_of_roles(
     wanted: DesiredObject<'_>,
-    existing: Option<(&ApiObject, &SecurityGroup)>,
+    existing: Option<(&CloudObject, &SecurityGroup)>,
 ) -> Vec<RoleRules> {
     // Of the same spec, so that what is missing was closed by somebody.
     let same = existing.filter(|(firewall, _)| {

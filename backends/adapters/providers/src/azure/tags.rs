@@ -1,6 +1,6 @@
 //! Labels as Azure's tags, whose names may have no slash.
 
-use crate::cloud::{ApiChange, ApiObject, DesiredObject, LabelMap};
+use crate::cloud::{ApiChange, CloudObject, DesiredObject, LabelMap};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -30,7 +30,7 @@ pub(super) fn read(object: &Value) -> LabelMap {
 }
 
 /// The request that gives an object its wanted tags; none if it has them.
-pub(super) fn change(object: &ApiObject, wanted: DesiredObject<'_>) -> Option<ApiChange> {
+pub(super) fn change(object: &CloudObject, wanted: DesiredObject<'_>) -> Option<ApiChange> {
     (object.all_labels != *wanted.labels).then(|| ApiChange {
         method: Method::PATCH,
         path: object.id.clone(),

@@ -12,7 +12,7 @@ fn a_recorded_machine_is_read() {
     };
     let name = "_subscriptions_99999999_providers_Microsoft_Compute_virtualMachines.json";
     let answer = read(&folder.join("recorded").join(name));
-    let machine = ApiObject::parse::<AzureApi>(answer["value"][0].clone()).unwrap();
+    let machine = CloudObject::parse::<AzureApi>(answer["value"][0].clone()).unwrap();
     let shows = AzureApi::machine(&machine).unwrap();
     assert_eq!(shows.region.as_deref(), Some("eastus"));
     assert_eq!(shows.machine_type.as_deref(), Some("Standard_A1"));

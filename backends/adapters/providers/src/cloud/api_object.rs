@@ -14,7 +14,7 @@ pub type LabelMap = BTreeMap<String, String>;
 
 /// An object of a cloud's API.
 #[derive(Debug, Clone, PartialEq)]
-pub struct ApiObject {
+pub struct CloudObject {
     /// The vendor's id; the name, if the object has no id.
     pub id: String,
     /// The name at the vendor.
@@ -27,7 +27,7 @@ pub struct ApiObject {
     pub body: Value,
 }
 
-impl ApiObject {
+impl CloudObject {
     /// Whether it was last brought to this spec.
     pub(super) fn is_of(&self, spec: &ResourceSpec) -> bool {
         let labels = self.ownership.as_ref();

@@ -1,7 +1,7 @@
-//! Converts a vendor's JSON to an [`ApiObject`], and that to the resource that the engine observes.
+//! Converts a vendor's JSON to an [`CloudObject`], and that to the resource that the engine observes.
 
 use super::firewall_rule::show_rules;
-use super::{ApiObject, CloudAdapter, LabelMap, VendorApi};
+use super::{CloudAdapter, CloudObject, LabelMap, VendorApi};
 use quorate_adapter_contract::labels::{HOST_KEY, OwnershipLabels};
 use quorate_model::call::{MachineState, ProviderResource};
 use quorate_model::drift::RULES;
@@ -9,7 +9,7 @@ use quorate_model::resource::{FirewallRules, Kind};
 use quorate_vendor_http::http::{FieldError, Named, typed};
 use serde_json::Value;
 
-impl ApiObject {
+impl CloudObject {
     pub(crate) fn parse<V: VendorApi>(body: Value) -> Result<Self, FieldError> {
         let Named { name } = typed(&body)?;
         let id = match &body["id"] {
@@ -33,7 +33,7 @@ impl<V: VendorApi> CloudAdapter<V> {
     pub(super) fn to_resource(
         &self,
         kind: Kind,
-        object: &ApiObject,
+        object: &CloudObject,
     ) -> Result<ProviderResource, FieldError> {
         let labels = object
             .ownership

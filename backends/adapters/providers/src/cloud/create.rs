@@ -5,7 +5,7 @@
 
 use super::choices::MachineChoice;
 use super::{
-    ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, MachineOrder,
+    ApiCollection, CloudAdapter, CloudObject, DesiredObject, FirewallRule, MachineOrder,
     ObjectFilter, VendorApi, collection_of, invalid,
 };
 use crate::first_boot::user_data;
@@ -223,8 +223,8 @@ impl<V: VendorApi> CloudAdapter<V> {
 pub(super) fn created_object<V: VendorApi>(
     of: &ApiCollection,
     answer: &Value,
-) -> Result<ApiObject, ApiError> {
-    let object = typed_field(answer, of.one).and_then(ApiObject::parse::<V>);
+) -> Result<CloudObject, ApiError> {
+    let object = typed_field(answer, of.one).and_then(CloudObject::parse::<V>);
     object.map_err(|error| error.of(&format!("POST {}", of.path)).after_change())
 }
 

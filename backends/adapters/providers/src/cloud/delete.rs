@@ -1,7 +1,7 @@
 //! Deletes resources. What is in use stays, a missing resource counts as deleted, and a network's
 //! extras are deleted before it, so that nothing is left unlisted.
 
-use super::{ApiCollection, ApiObject, CloudAdapter, ObjectFilter, VendorApi, collection_of};
+use super::{ApiCollection, CloudAdapter, CloudObject, ObjectFilter, VendorApi, collection_of};
 use quorate_model::call::{ApiError, CallResult, ErrorClass, Reply};
 use quorate_model::resource::{Kind, ResourceId};
 use quorate_vendor_http::http::unless_missing;
@@ -43,7 +43,7 @@ impl<V: VendorApi> CloudAdapter<V> {
     }
 
     /// Takes a firewall from all machines, and deletes it.
-    pub(super) async fn remove_firewall(&self, object: &ApiObject) -> Result<(), ApiError> {
+    pub(super) async fn remove_firewall(&self, object: &CloudObject) -> Result<(), ApiError> {
         for change in V::detach_firewall(object)? {
             // What is missing may be a machine, and the firewall is still there.
             unless_missing(self.send_change(&change).await)?;
@@ -52,7 +52,7 @@ impl<V: VendorApi> CloudAdapter<V> {
     }
 
     /// Deletes one object by the vendor's id. A missing object counts as deleted.
-    async fn remove(&self, of: &ApiCollection, object: &ApiObject) -> Result<(), ApiError> {
+    async fn remove(&self, of: &ApiCollection, object: &CloudObject) -> Result<(), ApiError> {
         match unless_missing(V::delete_object(self, of, object).await)? {
             Some(answer) => self.check_actions(&answer),
             None => Ok(()),

@@ -4,7 +4,7 @@
 //! from one list of all our machines. It is sent after the last of them began, so no answer is older than
 //! its question.
 
-use super::{ApiObject, CloudAdapter, ObjectFilter, VendorApi};
+use super::{CloudAdapter, CloudObject, ObjectFilter, VendorApi};
 use quorate_model::call::ApiError;
 use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeMap;
@@ -41,11 +41,11 @@ struct WaitedMachines {
 
 struct SharedList {
     sent: Instant,
-    machines: Result<Arc<BTreeMap<ResourceId, ApiObject>>, ApiError>,
+    machines: Result<Arc<BTreeMap<ResourceId, CloudObject>>, ApiError>,
 }
 
 impl SharedList {
-    fn find(&self, id: &ResourceId) -> Result<Option<ApiObject>, ApiError> {
+    fn find(&self, id: &ResourceId) -> Result<Option<CloudObject>, ApiError> {
         let machines = self.machines.as_ref().map_err(ApiError::clone)?;
         Ok(machines.get(id).cloned())
     }
@@ -74,7 +74,7 @@ impl<V: VendorApi> CloudAdapter<V> {
     pub(super) async fn read_machine(
         &self,
         id: &ResourceId,
-    ) -> Result<Option<ApiObject>, ApiError> {
+    ) -> Result<Option<CloudObject>, ApiError> {
         // Some vendors choose the size of pages.
         let per_page = V::PER_PAGE.parse().unwrap_or(usize::MAX);
         if !self.reads.are_many(id, per_page) {

@@ -48,7 +48,7 @@ pub struct ImageOffer {
 
 /// What can be done with a machine in its present state.
 #[derive(Debug, Clone, PartialEq)]
-pub enum MachinePower {
+pub enum PowerOptions {
     /// It runs, and this request resets it.
     On(PowerRequest),
     /// It does not run, and this request starts it.

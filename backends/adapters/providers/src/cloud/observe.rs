@@ -1,6 +1,6 @@
 //! Reads what exists: by labels, as a list, and with its owners.
 
-use super::api_object::ApiObject;
+use super::api_object::CloudObject;
 use super::{ApiCollection, CloudAdapter, ObjectFilter, VendorApi, collection_of};
 use quorate_adapter_contract::Owner;
 use quorate_model::call::{ApiError, CallResult, ProviderResource, Reply};
@@ -13,10 +13,10 @@ impl<V: VendorApi> CloudAdapter<V> {
         &self,
         of: &ApiCollection,
         query: &[(String, String)],
-    ) -> Result<Vec<ApiObject>, ApiError> {
+    ) -> Result<Vec<CloudObject>, ApiError> {
         let found = V::list_objects(self, of, query).await?;
         let objects = found.into_iter().map(|body| {
-            let object = ApiObject::parse::<V>(body)?;
+            let object = CloudObject::parse::<V>(body)?;
             V::check_listed(of, &object).map(|()| object)
         });
         let objects = objects.collect::<Result<_, _>>();
@@ -30,8 +30,8 @@ impl<V: VendorApi> CloudAdapter<V> {
         &self,
         of: &ApiCollection,
         search: ObjectFilter<'_>,
-    ) -> Result<Vec<ApiObject>, ApiError> {
-        let fits = |object: &ApiObject| match search {
+    ) -> Result<Vec<CloudObject>, ApiError> {
+        let fits = |object: &CloudObject| match search {
             ObjectFilter::Id(id) => self
                 .our_labels(object)
                 .is_some_and(|labels| labels.id == *id),
@@ -57,7 +57,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         &self,
         kind: Kind,
         id: &ResourceId,
-    ) -> Result<Option<ApiObject>, ApiError> {
+    ) -> Result<Option<CloudObject>, ApiError> {
         let found = self
             .search(&collection_of::<V>(kind), ObjectFilter::Id(id))
             .await?;

@@ -1,6 +1,6 @@
 //! What a vendor gets to create: an object with its name and labels, and for a machine all that it refers to.
 
-use super::ApiObject;
+use super::CloudObject;
 use super::api_object::LabelMap;
 use super::offered_zones::open_zone;
 use quorate_adapter_contract::Secret;
@@ -38,11 +38,11 @@ pub struct MachineOrder<'a> {
     /// The sizes of its additional disks, in GiB. They are deleted with it.
     pub disks_gib: &'a [u64],
     /// Its private network.
-    pub network: ApiObject,
+    pub network: CloudObject,
     /// Its firewall.
-    pub firewall: ApiObject,
+    pub firewall: CloudObject,
     /// The ssh keys that may log in.
-    pub keys: Vec<ApiObject>,
+    pub keys: Vec<CloudObject>,
     /// Labels for extras that are created with the machine.
     pub extra_labels: LabelMap,
     /// For cloud-init.

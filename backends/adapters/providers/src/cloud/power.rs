@@ -3,7 +3,7 @@
 //! No request carries the call's key, which a later restart of the same machine may have, too. A repeated
 //! start finds the machine starting. A restart whose answer was lost may be made twice.
 
-use super::machine_view::MachinePower;
+use super::machine_view::PowerOptions;
 use super::{CloudAdapter, VendorApi};
 use quorate_model::call::{ApiError, CallResult, ErrorClass, Reply, Verb};
 use quorate_model::resource::{Kind, ResourceId};
@@ -19,14 +19,14 @@ impl<V: VendorApi> CloudAdapter<V> {
             return refused(ErrorClass::NotFound, "is being deleted");
         }
         let request = match V::power(&machine)? {
-            MachinePower::Starting => return Ok(Reply::Done),
-            MachinePower::On(_) if verb == Verb::Start => return Ok(Reply::Done),
-            MachinePower::On(request) | MachinePower::Off(request) => request,
-            MachinePower::Changing(state) => {
+            PowerOptions::Starting => return Ok(Reply::Done),
+            PowerOptions::On(_) if verb == Verb::Start => return Ok(Reply::Done),
+            PowerOptions::On(request) | PowerOptions::Off(request) => request,
+            PowerOptions::Changing(state) => {
                 let why = format!("is in the state `{state}` at {}", V::DIALECT.vendor);
                 return refused(ErrorClass::Busy, &why);
             }
-            MachinePower::Blocked(why) => {
+            PowerOptions::Blocked(why) => {
                 return refused(ErrorClass::Invalid, &format!("was not changed: {why}"));
             }
         };

@@ -5,7 +5,7 @@
 
 use super::account_check::{AccountInventory, problem};
 use super::choices::with_further_types;
-use super::{ApiObject, CloudAdapter, ImageOffer, ObjectFilter, VendorApi};
+use super::{CloudAdapter, CloudObject, ImageOffer, ObjectFilter, VendorApi};
 use quorate_adapter_contract::{PreflightProblem, labels};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::{Kind, Resource, ResourceSpec};
@@ -117,7 +117,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         &self,
         names: &mut BTreeMap<(Kind, String), bool>,
         kind: Kind,
-        objects: &[ApiObject],
+        objects: &[CloudObject],
     ) {
         for object in objects {
             let ours = self.our_labels(object);

@@ -2,7 +2,7 @@
 //! requires. They are created on demand and deleted with the network of their region.
 
 use super::create::created_object;
-use super::{ApiCollection, ApiObject, CloudAdapter, LabelMap, ObjectFilter, VendorApi};
+use super::{ApiCollection, CloudAdapter, CloudObject, LabelMap, ObjectFilter, VendorApi};
 use quorate_model::call::{ApiError, ErrorClass, MachineState, ProviderResource};
 use quorate_model::random::hash_name;
 use quorate_model::resource::{Kind, ResourceId};
@@ -29,7 +29,7 @@ impl<V: VendorApi> CloudAdapter<V> {
     pub(super) async fn extras(
         &self,
         search: ObjectFilter<'_>,
-    ) -> Result<Vec<(ApiCollection, ApiObject)>, ApiError> {
+    ) -> Result<Vec<(ApiCollection, CloudObject)>, ApiError> {
         let mut all = Vec::new();
         for of in V::REGION_EXTRAS {
             let found = self.search(of, search).await?;
@@ -42,7 +42,7 @@ impl<V: VendorApi> CloudAdapter<V> {
     /// networks that exist.
     pub(super) fn networks_of_leftovers(
         &self,
-        extras: &[(ApiCollection, ApiObject)],
+        extras: &[(ApiCollection, CloudObject)],
         mut known: BTreeSet<ResourceId>,
     ) -> Vec<ProviderResource> {
         let mut left = Vec::new();
@@ -61,7 +61,7 @@ impl<V: VendorApi> CloudAdapter<V> {
     pub(super) async fn ensure_ssh_keys(
         &self,
         label_map: &LabelMap,
-    ) -> Result<Vec<ApiObject>, ApiError> {
+    ) -> Result<Vec<CloudObject>, ApiError> {
         if V::KEYS == ApiCollection::NONE {
             return Ok(Vec::new());
         }
@@ -83,7 +83,7 @@ impl<V: VendorApi> CloudAdapter<V> {
                 if let Some((extra, _)) =
                     there.iter().find(|(_, known)| known.as_ref() == Some(&key))
                 {
-                    keys.push(ApiObject::clone(extra));
+                    keys.push(CloudObject::clone(extra));
                     continue;
                 }
                 let name = format!("{}-{:016x}", self.instance.owner.cluster, hash_name(&key));
@@ -111,7 +111,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         of: &ApiCollection,
         name: &str,
         body: &Value,
-    ) -> Result<ApiObject, ApiError> {
+    ) -> Result<CloudObject, ApiError> {
         let mut refused = None;
         for _ in 0..2 {
             let found = self.search(of, ObjectFilter::Name(name)).await?;
@@ -135,7 +135,11 @@ impl<V: VendorApi> CloudAdapter<V> {
         Err(refused.expect("both rounds were refused"))
     }
 
-    async fn create_extra(&self, of: &ApiCollection, body: &Value) -> Result<ApiObject, ApiError> {
+    async fn create_extra(
+        &self,
+        of: &ApiCollection,
+        body: &Value,
+    ) -> Result<CloudObject, ApiError> {
         let answer = V::create_object(self, of, body).await?;
         created_object::<V>(of, &answer)
     }

@@ -1,6 +1,6 @@
 //! The requests of a REST API with collections: what a vendor gets that has no requests of its own.
 
-use super::{ApiChange, ApiCollection, ApiObject, CloudAdapter, VendorApi};
+use super::{ApiChange, ApiCollection, CloudAdapter, CloudObject, VendorApi};
 use quorate_model::call::ApiError;
 use reqwest::Method;
 use serde::de::DeserializeOwned;
@@ -32,7 +32,7 @@ impl<V: VendorApi> CloudAdapter<V> {
     pub(super) async fn delete_by_id(
         &self,
         of: &ApiCollection,
-        object: &ApiObject,
+        object: &CloudObject,
     ) -> Result<Value, ApiError> {
         let path = format!("{}/{}", of.path, object.id);
         self.api().change(Method::DELETE, &path, None).await

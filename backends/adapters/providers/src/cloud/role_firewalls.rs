@@ -7,7 +7,7 @@
 
 use super::firewall_rule::{FirewallRule, show_rules, without_closed};
 use super::region_extras::leftover;
-use super::{ApiObject, CloudAdapter, DesiredObject, ObjectFilter, VendorApi};
+use super::{CloudAdapter, CloudObject, DesiredObject, ObjectFilter, VendorApi};
 use quorate_adapter_contract::labels::{self, role_firewall, role_of_firewall};
 use quorate_manifest::manifest::Role;
 use quorate_model::call::{ApiError, Call, ErrorClass, ProviderResource};
@@ -62,7 +62,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         call: &Call,
         resource: &Resource,
         part: &RolePorts,
-        existing: Option<ApiObject>,
+        existing: Option<CloudObject>,
     ) -> Result<bool, ApiError> {
         let rules = FirewallRule::for_role(&part.ports);
         let mut label_map = self.new_labels(call, resource);
@@ -152,9 +152,9 @@ impl<V: VendorApi> CloudAdapter<V> {
     /// One resource for each region, with the rules of all its firewalls.
     pub(super) fn by_region(
         &self,
-        objects: Vec<ApiObject>,
+        objects: Vec<CloudObject>,
     ) -> Result<Vec<ProviderResource>, ApiError> {
-        let mut regions = BTreeMap::<ResourceId, (Option<ApiObject>, FirewallRules)>::new();
+        let mut regions = BTreeMap::<ResourceId, (Option<CloudObject>, FirewallRules)>::new();
         for object in objects {
             let labels = object.ownership.as_ref();
             let id = &labels.expect("it was found by its labels").id;

@@ -2,7 +2,7 @@
 //! interrupted update is recognised as incomplete.
 
 use super::firewall_rule::{FirewallRule, without_closed};
-use super::{ApiObject, CloudAdapter, DesiredObject, ObjectFilter, VendorApi, invalid};
+use super::{CloudAdapter, CloudObject, DesiredObject, ObjectFilter, VendorApi, invalid};
 use quorate_adapter_contract::labels;
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
 use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
@@ -46,7 +46,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         &self,
         call: &Call,
         resource: &Resource,
-        object: &ApiObject,
+        object: &CloudObject,
     ) -> CallResult {
         // Keeps labels of other programs and the key of the creation.
         let mut new = self.new_labels(call, resource);

@@ -9,8 +9,8 @@
 //! machine with its address and its interface.
 
 use super::{
-    ApiChange, ApiCollection, ApiObject, CloudAdapter, DesiredObject, FirewallRule, ImageOffer,
-    LabelMap, MachineOrder, MachinePower, MachineTypeOffer, MachineView, ObjectFilter,
+    ApiChange, ApiCollection, CloudAdapter, CloudObject, DesiredObject, FirewallRule, ImageOffer,
+    LabelMap, MachineOrder, MachineTypeOffer, MachineView, ObjectFilter, PowerOptions,
 };
 use ipnet::Ipv4Net;
 use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance};
@@ -18,8 +18,8 @@ use quorate_manifest::manifest::Role;
 use quorate_model::call::ApiError;
 use quorate_model::resource::{Resource, ResourceId};
 use quorate_vendor_http::http::{
-    ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, FieldError, Named, QueryPairs,
-    RequestLimit, typed,
+    ApiClient, ApiDialect, ApiRefusal, ApiRequestLimit, ApiTimeouts, FieldError, HttpRequest,
+    Named, QueryPairs, typed,
 };
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -87,7 +87,7 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     ) -> Result<(Self, ApiClient), PreflightProblem>;
 
     /// The vendor's rate limit for a request; `None` if none is known. Requests wait for their turn.
-    fn rate_limit<'a>(request: &ApiRequest<'a>) -> Option<RequestLimit<'a>>;
+    fn rate_limit<'a>(request: &HttpRequest<'a>) -> Option<ApiRequestLimit<'a>>;
 
     /// See [`quorate_adapter_contract::ProviderAdapter::account`].
     fn account(
@@ -130,7 +130,7 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     fn delete_object(
         cloud: &CloudAdapter<Self>,
         of: &ApiCollection,
-        object: &ApiObject,
+        object: &CloudObject,
     ) -> impl Future<Output = Result<Value, ApiError>> + Send {
         cloud.delete_by_id(of, object)
     }
@@ -160,30 +160,30 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
 
     /// Checks that a listed object has the fields whose absence would look like "none": its labels, its rules,
     /// its machines. Vendors that leave out empty fields have nothing to check.
-    fn check_listed(_of: &ApiCollection, _object: &ApiObject) -> Result<(), FieldError> {
+    fn check_listed(_of: &ApiCollection, _object: &CloudObject) -> Result<(), FieldError> {
         Ok(())
     }
 
     /// Reads a machine.
-    fn machine(machine: &ApiObject) -> Result<MachineView, FieldError>;
+    fn machine(machine: &CloudObject) -> Result<MachineView, FieldError>;
 
     /// How a machine is started or reset in its present state. It is not being deleted.
-    fn power(machine: &ApiObject) -> Result<MachinePower, FieldError>;
+    fn power(machine: &CloudObject) -> Result<PowerOptions, FieldError>;
 
     /// The address range of a network, which never changes.
-    fn network_cidr(network: &ApiObject) -> Result<String, FieldError>;
+    fn network_cidr(network: &CloudObject) -> Result<String, FieldError>;
 
     /// The range from which machines get their addresses.
-    fn machine_cidr(network: &ApiObject) -> Result<String, FieldError> {
+    fn machine_cidr(network: &CloudObject) -> Result<String, FieldError> {
         Self::network_cidr(network)
     }
 
     /// The rules of a firewall for all its machines.
-    fn rules(firewall: &ApiObject) -> Result<BTreeSet<FirewallRule>, FieldError>;
+    fn rules(firewall: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError>;
 
     /// Its rules for machines with one role, without [`Self::ROLE_FIREWALLS`].
     fn role_rules(
-        _firewall: &ApiObject,
+        _firewall: &CloudObject,
     ) -> Result<Vec<(Role, BTreeSet<FirewallRule>)>, FieldError> {
         Ok(Vec::new())
     }
@@ -233,7 +233,7 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     /// The requests that update a network, its labels last; none if it is up to date.
     fn network_changes(
         cloud: &CloudAdapter<Self>,
-        network: &ApiObject,
+        network: &CloudObject,
         wanted: DesiredObject<'_>,
         region: &str,
         cidr: Ipv4Net,
@@ -242,7 +242,7 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     /// The requests that update a firewall, its labels last; none if it is up to date.
     fn firewall_changes(
         cloud: &CloudAdapter<Self>,
-        firewall: &ApiObject,
+        firewall: &CloudObject,
         wanted: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> impl Future<Output = Result<Vec<ApiChange>, ApiError>> + Send;
@@ -251,7 +251,7 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     /// it is as wanted.
     fn role_change(
         owner: &Owner,
-        machine: &ApiObject,
+        machine: &CloudObject,
         firewall: &ResourceId,
         member: bool,
     ) -> Result<Option<ApiChange>, FieldError>;
@@ -260,11 +260,11 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     fn in_use(
         cloud: &CloudAdapter<Self>,
         of: &ApiCollection,
-        object: &ApiObject,
+        object: &CloudObject,
     ) -> impl Future<Output = Result<bool, ApiError>> + Send;
 
     /// The requests that must come before the deletion of a firewall.
-    fn detach_firewall(_firewall: &ApiObject) -> Result<Vec<ApiChange>, FieldError> {
+    fn detach_firewall(_firewall: &CloudObject) -> Result<Vec<ApiChange>, FieldError> {
         Ok(Vec::new())
     }
 

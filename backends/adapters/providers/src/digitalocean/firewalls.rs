@@ -2,7 +2,7 @@
 
 use super::DigitalOceanAdapter;
 use super::tags::TAGS;
-use crate::cloud::{ApiObject, DesiredObject, FirewallRule};
+use crate::cloud::{CloudObject, DesiredObject, FirewallRule};
 use quorate_adapter_contract::labels;
 use quorate_model::call::ApiError;
 use quorate_vendor_http::http::{FieldError, or_empty};
@@ -42,7 +42,7 @@ struct Rule {
 }
 
 /// The rules of an existing firewall.
-pub(super) fn rules(firewall: &ApiObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
+pub(super) fn rules(firewall: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
     let firewall: Firewall = firewall.read()?;
     let mut rules: BTreeSet<_> = firewall
         .inbound_rules

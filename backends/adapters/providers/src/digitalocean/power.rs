@@ -2,12 +2,12 @@
 
 use super::responses::Droplet;
 use super::{DigitalOceanApi, change};
-use crate::cloud::{ApiObject, MachinePower, PowerRequest, VendorApi};
+use crate::cloud::{CloudObject, PowerOptions, PowerRequest, VendorApi};
 use quorate_vendor_http::http::FieldError;
 use reqwest::Method;
 use serde_json::json;
 
-pub(super) fn of(droplet: &ApiObject) -> Result<MachinePower, FieldError> {
+pub(super) fn of(droplet: &CloudObject) -> Result<PowerOptions, FieldError> {
     let actions = format!("{}/actions", droplet.id);
     let request = |kind: &str| PowerRequest {
         change: change(
@@ -19,9 +19,9 @@ pub(super) fn of(droplet: &ApiObject) -> Result<MachinePower, FieldError> {
         permission: "droplet:update",
     };
     Ok(match droplet.read::<Droplet>()?.status.as_str() {
-        "active" => MachinePower::On(request("power_cycle")),
-        "off" | "archive" => MachinePower::Off(request("power_on")),
-        "new" => MachinePower::Starting,
-        other => MachinePower::Changing(other.to_owned()),
+        "active" => PowerOptions::On(request("power_cycle")),
+        "off" | "archive" => PowerOptions::Off(request("power_on")),
+        "new" => PowerOptions::Starting,
+        other => PowerOptions::Changing(other.to_owned()),
     })
 }

@@ -1,7 +1,9 @@
 //! The fields of DigitalOcean's objects on which Quorate decides, as the vendor's OpenAPI document requires them.
 
 use super::{DigitalOceanAdapter, DigitalOceanApi};
-use crate::cloud::{ApiObject, MachineTypeOffer, MachineView, ObjectFilter, QuotaNeed, VendorApi};
+use crate::cloud::{
+    CloudObject, MachineTypeOffer, MachineView, ObjectFilter, QuotaNeed, VendorApi,
+};
 use quorate_adapter_contract::PreflightProblem;
 use quorate_model::call::{ApiError, ErrorClass, MachineState};
 use quorate_vendor_http::http::FieldError;
@@ -62,7 +64,7 @@ struct Address {
     ip_address: Ipv4Addr,
 }
 
-pub(super) fn view(droplet: &ApiObject) -> Result<MachineView, FieldError> {
+pub(super) fn view(droplet: &CloudObject) -> Result<MachineView, FieldError> {
     let droplet: Droplet = droplet.read()?;
     let address = |kind: &str| {
         let found = droplet.networks.v4.iter().find(|net| net.kind == kind);

@@ -8,7 +8,7 @@
 
 use super::names::{described_labels, full_name, last_part, role_tag, vendor_name};
 use super::networks::network_name;
-use crate::cloud::{ApiObject, DesiredObject, FirewallRule, LabelMap};
+use crate::cloud::{CloudObject, DesiredObject, FirewallRule, LabelMap};
 use ipnet::Ipv6Net;
 use quorate_adapter_contract::{Owner, labels};
 use quorate_model::resource::ResourceSpec;
@@ -112,7 +112,7 @@ pub(super) fn firewall_of(rules: &[Rule]) -> Option<Value> {
 }
 
 /// What an existing firewall lets in.
-pub(super) fn rules(firewall: &ApiObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
+pub(super) fn rules(firewall: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
     let parts = firewall.read::<GoogleFirewall>()?.parts;
     Ok(parts.iter().flat_map(Rule::lets_in).collect())
 }

@@ -10,7 +10,7 @@ use super::firewall_rules::{
 use super::names::described_labels;
 use super::networks::ensure_vpc;
 use super::requests::{complete, read};
-use crate::cloud::{ApiChange, ApiObject, DesiredObject, FirewallRule};
+use crate::cloud::{ApiChange, CloudObject, DesiredObject, FirewallRule};
 use quorate_adapter_contract::{Owner, labels};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_vendor_http::google::list;
@@ -144,7 +144,7 @@ async fn put_part(
 /// The requests that update a firewall: what opens, what closes, and its labels.
 pub(super) fn firewall_changes(
     owner: &Owner,
-    firewall: &ApiObject,
+    firewall: &CloudObject,
     wanted: DesiredObject<'_>,
     rules: &BTreeSet<FirewallRule>,
 ) -> Result<Vec<ApiChange>, FieldError> {
@@ -173,7 +173,7 @@ pub(super) fn firewall_changes(
 /// never deleted, nobody takes the closed ports for a wish.
 pub(super) async fn delete_firewall(
     cloud: &GoogleAdapter,
-    firewall: &ApiObject,
+    firewall: &CloudObject,
 ) -> Result<Value, ApiError> {
     let GoogleFirewall { main, parts, .. } = firewall.read()?;
     let word = unfinished_word(&firewall.all_labels);

@@ -8,7 +8,7 @@ use super::names::{
 };
 use super::requests::{self, NewObject, list_everywhere};
 use super::zones::zone_of;
-use crate::cloud::{ApiChange, ApiObject, MachineOrder, MachineView};
+use crate::cloud::{ApiChange, CloudObject, MachineOrder, MachineView};
 use quorate_adapter_contract::labels::{self, HOST_KEY};
 use quorate_manifest::manifest::Role;
 use quorate_model::call::{ApiError, ErrorClass, MachineState};
@@ -82,7 +82,7 @@ struct AccessConfig {
     public: Option<Ipv4Addr>,
 }
 
-pub(super) fn view(machine: &ApiObject) -> Result<MachineView, FieldError> {
+pub(super) fn view(machine: &CloudObject) -> Result<MachineView, FieldError> {
     let machine: Instance = machine.read()?;
     let interface = machine.network_interfaces.first();
     let public = interface.and_then(|it| it.access.first()?.public);
@@ -208,7 +208,7 @@ pub(super) async fn create_machine(cloud: &GoogleAdapter, body: &Value) -> Resul
 
 /// A tag puts a machine behind the firewall of a role.
 pub(super) fn role_change(
-    machine: &ApiObject,
+    machine: &CloudObject,
     firewall: &ResourceId,
     member: bool,
 ) -> Result<Option<ApiChange>, FieldError> {

@@ -7,7 +7,7 @@
 use super::GoogleAdapter;
 use super::names::{described_labels, known_name, last_part, path_of, vendor_name};
 use super::requests::{self, NewObject, finish, list_everywhere, read};
-use crate::cloud::{ApiCollection, ApiObject, DesiredObject};
+use crate::cloud::{ApiCollection, CloudObject, DesiredObject};
 use ipnet::Ipv4Net;
 use quorate_adapter_contract::Owner;
 use quorate_adapter_contract::labels::{self, OwnershipLabels};
@@ -152,7 +152,7 @@ pub(super) async fn ensure_vpc(cloud: &GoogleAdapter, region: &str) -> Result<St
 /// Deletes the subnet, and then the VPC network, which must not have any.
 pub(super) async fn delete_network(
     cloud: &GoogleAdapter,
-    network: &ApiObject,
+    network: &CloudObject,
 ) -> Result<Value, ApiError> {
     let Subnet {
         network: vpc,

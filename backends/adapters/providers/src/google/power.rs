@@ -4,13 +4,13 @@ use super::GoogleAdapter;
 use super::machines::Instance;
 use super::names::path_of;
 use super::requests::{finish, post_nothing};
-use crate::cloud::{ApiChange, ApiObject, MachinePower, PowerRequest};
+use crate::cloud::{ApiChange, CloudObject, PowerOptions, PowerRequest};
 use quorate_model::call::ApiError;
 use quorate_vendor_http::http::FieldError;
 use reqwest::Method;
 use serde_json::Value;
 
-pub(super) fn of(machine: &ApiObject) -> Result<MachinePower, FieldError> {
+pub(super) fn of(machine: &CloudObject) -> Result<PowerOptions, FieldError> {
     let instance: Instance = machine.read()?;
     let request = |method: &str, permission| PowerRequest {
         change: ApiChange {
@@ -21,11 +21,11 @@ pub(super) fn of(machine: &ApiObject) -> Result<MachinePower, FieldError> {
         permission,
     };
     Ok(match instance.status.as_str() {
-        "RUNNING" => MachinePower::On(request("reset", "compute.instances.reset")),
-        "TERMINATED" | "STOPPED" => MachinePower::Off(request("start", "compute.instances.start")),
-        "SUSPENDED" => MachinePower::Off(request("resume", "compute.instances.resume")),
-        "PENDING" | "PROVISIONING" | "STAGING" => MachinePower::Starting,
-        other => MachinePower::Changing(other.to_owned()),
+        "RUNNING" => PowerOptions::On(request("reset", "compute.instances.reset")),
+        "TERMINATED" | "STOPPED" => PowerOptions::Off(request("start", "compute.instances.start")),
+        "SUSPENDED" => PowerOptions::Off(request("resume", "compute.instances.resume")),
+        "PENDING" | "PROVISIONING" | "STAGING" => PowerOptions::Starting,
+        other => PowerOptions::Changing(other.to_owned()),
     })
 }
 

@@ -9,7 +9,7 @@ use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::random::{hash_name, mix};
 use quorate_vendor_http::google::{entries, failed_operation, pages};
 use quorate_vendor_http::http::{
-    ApiBody, ApiClient, ApiRequest, FieldError, or_empty, typed, typed_field, unless_missing,
+    ApiBody, ApiClient, FieldError, HttpRequest, or_empty, typed, typed_field, unless_missing,
 };
 use reqwest::Method;
 use serde::Deserialize;
@@ -120,19 +120,19 @@ pub(super) async fn create(cloud: &GoogleAdapter, new: NewObject<'_>) -> Result<
 
 async fn post(cloud: &GoogleAdapter, new: &NewObject<'_>, id: String) -> Result<Value, ApiError> {
     let query = [("requestId".to_owned(), id)];
-    let request = ApiRequest {
+    let request = HttpRequest {
         query: &query,
         body: ApiBody::Json(new.body),
-        ..ApiRequest::change(Method::POST, new.collection)
+        ..HttpRequest::change(Method::POST, new.collection)
     };
     Ok(cloud.api().send(request).await?.body)
 }
 
 /// A POST without a body. The vendor refuses one that does not say how long it is.
-pub(super) fn post_nothing(path: &str) -> ApiRequest<'_> {
-    ApiRequest {
+pub(super) fn post_nothing(path: &str) -> HttpRequest<'_> {
+    HttpRequest {
         headers: &[("content-length", "0")],
-        ..ApiRequest::change(Method::POST, path)
+        ..HttpRequest::change(Method::POST, path)
     }
 }
 
@@ -144,7 +144,7 @@ pub(super) async fn finish(cloud: &GoogleAdapter, operation: &Value) -> Result<b
     let ended = match begun.is_done() {
         true => operation.clone(),
         false => {
-            let request = ApiRequest {
+            let request = HttpRequest {
                 changes: false,
                 ..post_nothing(&path)
             };

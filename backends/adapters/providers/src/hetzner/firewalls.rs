@@ -2,7 +2,7 @@
 
 use super::responses::{Firewall, Rule};
 use super::{HetznerApi, action, label_change, of_cluster};
-use crate::cloud::{ApiChange, ApiObject, DesiredObject, FirewallRule, VendorApi};
+use crate::cloud::{ApiChange, CloudObject, DesiredObject, FirewallRule, VendorApi};
 use quorate_adapter_contract::Owner;
 use quorate_adapter_contract::labels::{self, FIREWALL};
 use quorate_model::resource::ResourceId;
@@ -27,7 +27,7 @@ fn selector_body(selector: &str) -> Value {
     json!({"type": "label_selector", "label_selector": {"selector": selector}})
 }
 
-fn selectors(firewall: &ApiObject) -> Result<Vec<String>, FieldError> {
+fn selectors(firewall: &CloudObject) -> Result<Vec<String>, FieldError> {
     let applied = firewall.read::<Firewall>()?.applied_to.into_iter();
     Ok(applied
         .filter_map(|to| Some(to.label_selector?.selector))
@@ -48,7 +48,7 @@ pub(super) fn rule_body(rule: &FirewallRule) -> Value {
 }
 
 /// The rules that a firewall has.
-pub(super) fn rules(firewall: &ApiObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
+pub(super) fn rules(firewall: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
     let rule = |rule: Rule| FirewallRule {
         inbound: rule.direction == "in",
         protocol: rule.protocol,
@@ -79,7 +79,7 @@ pub(super) fn body(
 /// What gives an existing firewall these rules, its servers and its labels.
 pub(super) fn changes(
     owner: &Owner,
-    firewall: &ApiObject,
+    firewall: &CloudObject,
     wanted: DesiredObject<'_>,
     rules: &BTreeSet<FirewallRule>,
 ) -> Result<Vec<ApiChange>, FieldError> {
@@ -99,7 +99,7 @@ pub(super) fn changes(
 }
 
 /// Takes all selectors off a firewall: the API refuses to delete one that a selector still applies.
-pub(super) fn release(firewall: &ApiObject) -> Result<Option<ApiChange>, FieldError> {
+pub(super) fn release(firewall: &CloudObject) -> Result<Option<ApiChange>, FieldError> {
     let selectors: Vec<_> = selectors(firewall)?
         .iter()
         .map(|it| selector_body(it))

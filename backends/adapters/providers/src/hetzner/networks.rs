@@ -2,7 +2,7 @@
 
 use super::responses::Network;
 use super::{HetznerAdapter, HetznerApi, action, label_change};
-use crate::cloud::{ApiChange, ApiObject, DesiredObject, VendorApi};
+use crate::cloud::{ApiChange, CloudObject, DesiredObject, VendorApi};
 use ipnet::Ipv4Net;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_vendor_http::http::FieldError;
@@ -28,7 +28,7 @@ pub(super) fn range_problem(cidr: Ipv4Net) -> Option<&'static str> {
 }
 
 /// The range of the subnet, from which servers get their addresses; without one they get none.
-pub(super) fn subnet_range(network: &ApiObject) -> Result<String, FieldError> {
+pub(super) fn subnet_range(network: &CloudObject) -> Result<String, FieldError> {
     let mut subnets = network.read::<Network>()?.subnets.into_iter();
     match subnets.find(|subnet| subnet.kind == "cloud") {
         Some(subnet) => subnet
@@ -71,7 +71,7 @@ pub(super) async fn body(
 /// What gives an existing network its subnet and its labels.
 pub(super) async fn changes(
     cloud: &HetznerAdapter,
-    network: &ApiObject,
+    network: &CloudObject,
     wanted: DesiredObject<'_>,
     region: &str,
     cidr: Ipv4Net,

@@ -1,7 +1,7 @@
 //! The fields of Hetzner's objects on which Quorate decides. The vendor's OpenAPI document requires each.
 
 use super::HetznerApi;
-use crate::cloud::{ApiCollection, ApiObject, LabelMap, VendorApi};
+use crate::cloud::{ApiCollection, CloudObject, LabelMap, VendorApi};
 use quorate_vendor_http::http::{FieldError, or_empty, typed_field};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
@@ -89,7 +89,7 @@ pub(super) struct Selector {
 }
 
 /// Without its labels an object would look like one of somebody else. Only a firewall may lack them.
-pub(super) fn check(of: &ApiCollection, object: &ApiObject) -> Result<(), FieldError> {
+pub(super) fn check(of: &ApiCollection, object: &CloudObject) -> Result<(), FieldError> {
     match *of {
         HetznerApi::FIREWALLS => Ok(()),
         _ => typed_field::<LabelMap>(&object.body, "labels").map(drop),

@@ -3,7 +3,7 @@
 use super::responses::{Named, Server};
 use super::{GROUPS, HetznerAdapter, HetznerApi, action};
 use crate::cloud::{
-    ApiChange, ApiObject, MachineOrder, MachinePower, MachineView, PowerRequest, VendorApi,
+    ApiChange, CloudObject, MachineOrder, MachineView, PowerOptions, PowerRequest, VendorApi,
 };
 use quorate_adapter_contract::labels;
 use quorate_model::call::{ApiError, MachineState};
@@ -27,7 +27,7 @@ pub(super) fn group_name(machine: &ResourceId) -> String {
     )
 }
 
-pub(super) fn view(server: &ApiObject) -> Result<MachineView, FieldError> {
+pub(super) fn view(server: &CloudObject) -> Result<MachineView, FieldError> {
     let server: Server = server.read()?;
     let private = server.private_net.iter().find_map(|net| net.ip);
     Ok(MachineView {
@@ -56,16 +56,16 @@ fn state(status: &str, locked: bool, attached: bool) -> MachineState {
     }
 }
 
-pub(super) fn power(server: &ApiObject) -> Result<MachinePower, FieldError> {
+pub(super) fn power(server: &CloudObject) -> Result<PowerOptions, FieldError> {
     let request = |name: &str| PowerRequest {
         change: action(&HetznerApi::MACHINES, server, name, Value::Null),
         permission: "Read & Write",
     };
     Ok(match server.read::<Server>()?.status.as_str() {
-        "running" => MachinePower::On(request("reset")),
-        "off" => MachinePower::Off(request("poweron")),
-        "initializing" | "starting" => MachinePower::Starting,
-        other => MachinePower::Changing(other.to_owned()),
+        "running" => PowerOptions::On(request("reset")),
+        "off" => PowerOptions::Off(request("poweron")),
+        "initializing" | "starting" => PowerOptions::Starting,
+        other => PowerOptions::Changing(other.to_owned()),
     })
 }
 
@@ -76,7 +76,7 @@ pub(super) async fn body(
     let group = group_name(&order.machine.resource.id);
     let body = json!({"name": group, "type": "spread", "labels": order.extra_labels});
     let group = cloud.ensure_extra(&GROUPS, &group, &body).await?;
-    let number = |object: &ApiObject| object.read().map(|it: Identified<u64>| it.id);
+    let number = |object: &CloudObject| object.read().map(|it: Identified<u64>| it.id);
     let keys = order.keys.iter().map(|key| &key.name);
     Ok(json!({
         "name": order.machine.name,
@@ -98,7 +98,7 @@ pub(super) async fn body(
 
 /// The labels that a server needs for the firewall of a role: a selector applies that.
 pub(super) fn role_change(
-    server: &ApiObject,
+    server: &CloudObject,
     firewall: &ResourceId,
     member: bool,
 ) -> Option<ApiChange> {

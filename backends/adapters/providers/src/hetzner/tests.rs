@@ -338,6 +338,6 @@ fn is(thing: &Value, id: &str) -> bool {
     thing["id"].as_u64() == id.parse().ok()
 }
 
-pub(super) fn thing(body: Value) -> ApiObject {
-    ApiObject::parse::<HetznerApi>(body).expect("it has an id and a name")
+pub(super) fn thing(body: Value) -> CloudObject {
+    CloudObject::parse::<HetznerApi>(body).expect("it has an id and a name")
 }

@@ -8,7 +8,7 @@ use super::OpenStackAdapter;
 use super::ownership::LabeledObject;
 use super::responses::Port;
 use super::services::{Services, services};
-use crate::cloud::{ApiCollection, ApiObject};
+use crate::cloud::{ApiCollection, CloudObject};
 use quorate_model::call::ApiError;
 use quorate_vendor_http::http::{ApiClient, typed_field, unless_missing};
 use reqwest::Method;
@@ -71,7 +71,7 @@ pub(super) async fn list(
 pub(super) async fn delete(
     cloud: &OpenStackAdapter,
     of: &ApiCollection,
-    object: &ApiObject,
+    object: &CloudObject,
 ) -> Result<Value, ApiError> {
     let Services {
         compute, network, ..

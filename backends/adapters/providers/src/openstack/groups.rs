@@ -5,7 +5,7 @@ use super::ownership::{dependent_description, described_labels};
 use super::responses::Port;
 use super::services::{Services, services};
 use super::{OpenStackAdapter, OpenStackApi};
-use crate::cloud::{ApiChange, ApiObject, DesiredObject, FirewallRule, VendorApi};
+use crate::cloud::{ApiChange, CloudObject, DesiredObject, FirewallRule, VendorApi};
 use ipnet::IpNet;
 use quorate_adapter_contract::labels::{self, region_of};
 use quorate_model::call::{ApiError, ErrorClass};
@@ -150,7 +150,7 @@ fn existing(group: &Group) -> Result<BTreeMap<Allowed, &str>, FieldError> {
 }
 
 /// The rules of an existing group.
-pub(super) fn rules(group: &ApiObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
+pub(super) fn rules(group: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
     let group = group.read()?;
     let existing = existing(&group)?;
     // Quorate allows all outgoing traffic, so other rules are shown as a difference.
@@ -232,7 +232,7 @@ fn add_missing_rules(
 
 /// Opens before it closes.
 pub(super) fn changes(
-    group: &ApiObject,
+    group: &CloudObject,
     wanted: DesiredObject<'_>,
     rules: &BTreeSet<FirewallRule>,
 ) -> Result<Vec<ApiChange>, FieldError> {
@@ -294,7 +294,7 @@ mod tests {
             .for_each(|entry| entry["id"] = json!("r"));
         let body =
             json!({"id": "g", "name": "g", "description": "", "security_group_rules": entries});
-        rules(&ApiObject::parse::<OpenStackApi>(body).unwrap()).unwrap()
+        rules(&CloudObject::parse::<OpenStackApi>(body).unwrap()).unwrap()
     }
 
     fn rule(protocol: &str, port: Option<&str>, peers: &[&str]) -> FirewallRule {

@@ -13,7 +13,7 @@ use super::responses::{Server, is_uuid};
 use super::services::{Services, services};
 use super::{OpenStackAdapter, OpenStackApi, power};
 use crate::cloud::{
-    ApiObject, LabelMap, MachineOrder, MachineView, ObjectFilter, VendorApi, ends_creation,
+    CloudObject, LabelMap, MachineOrder, MachineView, ObjectFilter, VendorApi, ends_creation,
 };
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -60,7 +60,7 @@ impl Image {
 }
 
 /// Reads a server. Nova lists addresses by the names of networks.
-pub(super) fn view(server: &ApiObject) -> Result<MachineView, FieldError> {
+pub(super) fn view(server: &CloudObject) -> Result<MachineView, FieldError> {
     let read: Server = server.read()?;
     let region = server.all_labels.get(labels::REGION);
     let own = own_network(server, region.map_or("", String::as_str));
@@ -103,7 +103,7 @@ pub(super) fn view(server: &ApiObject) -> Result<MachineView, FieldError> {
 }
 
 /// The name of the private network of one of our servers.
-fn own_network(server: &ApiObject, region: &str) -> Option<String> {
+fn own_network(server: &CloudObject, region: &str) -> Option<String> {
     let owner = &server.ownership.as_ref()?.owner;
     Some(labels::object_name(&labels::network_id(owner, region)))
 }
@@ -285,7 +285,7 @@ fn no_host(server: &Server) -> Option<ApiRefusal> {
 /// a port that is left goes with its network.
 pub(super) async fn delete(
     cloud: &OpenStackAdapter,
-    server: &ApiObject,
+    server: &CloudObject,
 ) -> Result<Value, ApiError> {
     let Services { compute, .. } = services(cloud).await?;
     let labels = server.ownership.as_ref();

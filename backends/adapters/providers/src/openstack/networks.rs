@@ -8,7 +8,7 @@ use super::ownership::{dependent_description, described_labels};
 use super::responses::{Port, is_uuid};
 use super::services::{Services, services};
 use super::{OpenStackAdapter, OpenStackApi};
-use crate::cloud::{ApiCollection, ApiObject, DesiredObject, VendorApi};
+use crate::cloud::{ApiCollection, CloudObject, DesiredObject, VendorApi};
 use ipnet::Ipv4Net;
 use quorate_adapter_contract::labels;
 use quorate_model::call::{ApiError, ErrorClass};
@@ -90,7 +90,7 @@ fn description(wanted: DesiredObject<'_>, cidr: &str) -> String {
     format!("{} {cidr}", labels::encode_word(wanted.labels))
 }
 
-pub(super) fn cidr(network: &ApiObject) -> Result<String, FieldError> {
+pub(super) fn cidr(network: &CloudObject) -> Result<String, FieldError> {
     let description: &str = typed_field(&network.body, "description")?;
     let cidr = description
         .split_once(' ')
@@ -116,7 +116,7 @@ pub(super) fn body(
 
 /// The change of a network's labels; `None` if they are up to date.
 pub(super) fn new_description(
-    network: &ApiObject,
+    network: &CloudObject,
     wanted: DesiredObject<'_>,
 ) -> Result<Option<Value>, FieldError> {
     let text = description(wanted, &cidr(network)?);

@@ -3,7 +3,7 @@
 //! Nova keeps a status until a task has ended, and refuses other actions meanwhile.
 
 use super::responses::Server;
-use crate::cloud::{ApiChange, MachinePower, PowerRequest};
+use crate::cloud::{ApiChange, PowerOptions, PowerRequest};
 use quorate_model::call::MachineState;
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -50,13 +50,13 @@ pub(super) fn state(server: &Server, has_addresses: bool) -> MachineState {
         ("ACTIVE" | "REBOOT" | "HARD_REBOOT" | "PASSWORD", _) if has_addresses => {
             MachineState::Running
         }
-        (_, MachinePower::Off(_) | MachinePower::Blocked(_)) => MachineState::Stopped,
+        (_, PowerOptions::Off(_) | PowerOptions::Blocked(_)) => MachineState::Stopped,
         // Also during a migration or a resize, and while Nova does not know.
         (_, _) => MachineState::Building,
     }
 }
 
-pub(super) fn of(server: &Server) -> MachinePower {
+pub(super) fn of(server: &Server) -> PowerOptions {
     let request = |body: Value, permission| PowerRequest {
         change: ApiChange {
             method: Method::POST,
@@ -65,7 +65,7 @@ pub(super) fn of(server: &Server) -> MachinePower {
         },
         permission,
     };
-    let start = |action: &str, policy| MachinePower::Off(request(json!({ action: null }), policy));
+    let start = |action: &str, policy| PowerOptions::Off(request(json!({ action: null }), policy));
     let reset = || {
         request(
             json!({"reboot": {"type": "HARD"}}),
@@ -74,20 +74,20 @@ pub(super) fn of(server: &Server) -> MachinePower {
     };
     let (status, task) = status_of(server);
     match status {
-        _ if STARTING.contains(&task) => MachinePower::Starting,
-        "BUILD" | "HARD_REBOOT" => MachinePower::Starting,
+        _ if STARTING.contains(&task) => PowerOptions::Starting,
+        "BUILD" | "HARD_REBOOT" => PowerOptions::Starting,
         "ACTIVE" if STOPPING.iter().any(|begin| task.starts_with(begin)) => {
-            MachinePower::Changing(task.to_owned())
+            PowerOptions::Changing(task.to_owned())
         }
-        "ACTIVE" | "REBOOT" | "PASSWORD" => MachinePower::On(reset()),
+        "ACTIVE" | "REBOOT" | "PASSWORD" => PowerOptions::On(reset()),
         "SHUTOFF" => start("os-start", "os_compute_api:servers:start"),
         "PAUSED" => start("unpause", "os_compute_api:os-pause-server:unpause"),
         "SUSPENDED" => start("resume", "os_compute_api:os-suspend-server:resume"),
         "SHELVED" | "SHELVED_OFFLOADED" => start("unshelve", "os_compute_api:os-shelve:unshelve"),
-        "ERROR" => MachinePower::Off(reset()),
-        "NEVER_RAN" => MachinePower::Blocked("its creation has failed"),
-        "RESCUE" => MachinePower::Blocked(IN_RESCUE),
-        other => MachinePower::Changing(other.to_owned()),
+        "ERROR" => PowerOptions::Off(reset()),
+        "NEVER_RAN" => PowerOptions::Blocked("its creation has failed"),
+        "RESCUE" => PowerOptions::Blocked(IN_RESCUE),
+        other => PowerOptions::Changing(other.to_owned()),
     }
 }
 
@@ -132,11 +132,11 @@ mod tests {
         for (status, task, expected, power) in table {
             let server = server(status, task, launched);
             let found = match of(&server) {
-                MachinePower::On(request) => format!("on: {}", action(request)),
-                MachinePower::Off(request) => format!("off: {}", action(request)),
-                MachinePower::Starting => "starting".to_owned(),
-                MachinePower::Changing(_) => "changing".to_owned(),
-                MachinePower::Blocked(_) => "blocked".to_owned(),
+                PowerOptions::On(request) => format!("on: {}", action(request)),
+                PowerOptions::Off(request) => format!("off: {}", action(request)),
+                PowerOptions::Starting => "starting".to_owned(),
+                PowerOptions::Changing(_) => "changing".to_owned(),
+                PowerOptions::Blocked(_) => "blocked".to_owned(),
             };
             let found = (state(&server, true), found.as_str());
             assert_eq!(found, (expected, power), "{status} {task:?}");

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use quorate_adapter_contract::{BoxFuture, PreflightProblem, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_vendor_http::http::{
-    ApiBody, ApiClient, ApiRequest, ApiTimeouts, Authorize, ExpiringToken, FetchedToken,
+    ApiBody, ApiClient, ApiTimeouts, Authorize, ExpiringToken, FetchedToken, HttpRequest,
     Identified, SecretsInBody, TokenSource, WithHeader, typed_field,
 };
 use reqwest::Method;
@@ -94,11 +94,11 @@ impl TokenSource for Keystone {
     }
 }
 
-fn login(body: &Value) -> ApiRequest<'_> {
-    ApiRequest {
+fn login(body: &Value) -> HttpRequest<'_> {
+    HttpRequest {
         body: ApiBody::Json(body),
         changes: false,
-        ..ApiRequest::change(Method::POST, "/auth/tokens")
+        ..HttpRequest::change(Method::POST, "/auth/tokens")
     }
 }
 

@@ -213,10 +213,10 @@ fn actions_match_novas_samples() {
     let mut server = sample(&folder, "v2.47/server-get-resp")["server"].take();
     let mut action_for = |status: &str| {
         server["status"] = json!(status);
-        match OpenStackApi::power(&ApiObject::parse::<OpenStackApi>(server.clone()).unwrap())
+        match OpenStackApi::power(&CloudObject::parse::<OpenStackApi>(server.clone()).unwrap())
             .unwrap()
         {
-            MachinePower::On(request) | MachinePower::Off(request) => request.change.body,
+            PowerOptions::On(request) | PowerOptions::Off(request) => request.change.body,
             other => panic!("{status}: {other:?}"),
         }
     };
@@ -242,7 +242,7 @@ fn novas_samples_are_read() {
         next.contains(&("limit".to_owned(), "1".to_owned())),
         "{next:?}"
     );
-    let server = ApiObject::parse::<OpenStackApi>(page["servers"][0].clone()).unwrap();
+    let server = CloudObject::parse::<OpenStackApi>(page["servers"][0].clone()).unwrap();
     let view = OpenStackApi::machine(&server).unwrap();
     assert_eq!(view.machine_type.as_deref(), Some("m1.tiny.specs"));
     // None of its networks is ours.

@@ -3,7 +3,7 @@
 
 use super::dialect::DIALECT;
 use crate::http::{
-    ApiBody, ApiClient, ApiRequest, ApiTimeouts, ExpiringToken, SecretsInBody, TokenSource,
+    ApiBody, ApiClient, ApiTimeouts, ExpiringToken, HttpRequest, SecretsInBody, TokenSource,
 };
 use quorate_adapter_contract::{BoxFuture, PreflightProblem, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
@@ -91,11 +91,11 @@ impl TokenSource for ServicePrincipal {
     fn fetch(&self) -> BoxFuture<'_, Result<ExpiringToken, ApiError>> {
         Box::pin(async move {
             let form = self.proven_form().await?;
-            let request = ApiRequest {
+            let request = HttpRequest {
                 body: ApiBody::Form(&form),
                 changes: false,
                 action: Some("the request for a token"),
-                ..ApiRequest::change(Method::POST, &self.path)
+                ..HttpRequest::change(Method::POST, &self.path)
             };
             expiring_token(&self.api.send(request).await?.body)
         })

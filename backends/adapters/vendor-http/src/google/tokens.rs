@@ -4,7 +4,7 @@
 //! Sources: RFC 7523, and "Using OAuth 2.0 for server to server applications".
 
 use crate::http::{
-    ApiBody, ApiClient, ApiDialect, ApiRefusal, ApiRequest, ApiTimeouts, ExpiringToken,
+    ApiBody, ApiClient, ApiDialect, ApiRefusal, ApiTimeouts, ExpiringToken, HttpRequest,
     RateLimitReset, RefusalMeaning, ResponseFormat, SecretsInBody, TokenSource,
 };
 use base64::Engine;
@@ -87,11 +87,11 @@ pub(super) async fn fetch(
     let pairs = form.iter();
     let pairs = pairs.map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
     let pairs: Vec<_> = pairs.collect();
-    let request = ApiRequest {
+    let request = HttpRequest {
         body: ApiBody::Form(&pairs),
         changes: false,
         action: Some("the request for an access token"),
-        ..ApiRequest::change(Method::POST, "")
+        ..HttpRequest::change(Method::POST, "")
     };
     let answer = client.send(request).await?.body;
     let token = answer["access_token"].as_str().ok_or_else(|| {

@@ -138,7 +138,7 @@ impl<S: TokenSource> Authorize for FetchedToken<S> {
 mod tests {
     use super::super::tests::{DIALECT, SECRET};
     use super::*;
-    use crate::http::{ApiBody, ApiClient, ApiRequest, ApiTimeouts, SecretsInBody};
+    use crate::http::{ApiBody, ApiClient, ApiTimeouts, HttpRequest, SecretsInBody};
     use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
     use reqwest::Method;
     use serde_json::json;
@@ -152,10 +152,10 @@ mod tests {
         fn fetch(&self) -> BoxFuture<'_, Result<ExpiringToken, ApiError>> {
             Box::pin(async move {
                 let form = [("client_secret".to_owned(), PASSWORD.to_owned())];
-                let request = ApiRequest {
+                let request = HttpRequest {
                     body: ApiBody::Form(&form),
                     changes: false,
-                    ..ApiRequest::change(Method::POST, "/token")
+                    ..HttpRequest::change(Method::POST, "/token")
                 };
                 let answer = self.0.send(request).await?;
                 Ok(ExpiringToken {

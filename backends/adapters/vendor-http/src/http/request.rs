@@ -8,7 +8,7 @@ use std::borrow::Cow;
 
 /// A request, of any kind. Most need only [`Self::read`] or [`Self::change`], and one or two fields.
 #[derive(Debug, Clone)]
-pub struct ApiRequest<'a> {
+pub struct HttpRequest<'a> {
     /// The HTTP method.
     pub method: Method,
     /// Below the endpoint, with a leading slash.
@@ -40,7 +40,7 @@ pub enum ApiBody<'a> {
     Xml(&'a str),
 }
 
-impl<'a> ApiRequest<'a> {
+impl<'a> HttpRequest<'a> {
     /// A GET.
     #[must_use]
     pub fn read(path: &'a str) -> Self {

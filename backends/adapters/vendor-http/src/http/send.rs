@@ -4,7 +4,7 @@
 
 use super::error_class::{self, RefusalMeaning, SendStage};
 use super::log::RequestLog;
-use super::{ApiClient, ApiRateLimit, ApiRequest, RequestLimit, rate_limit};
+use super::{ApiClient, ApiRateLimit, ApiRequestLimit, HttpRequest, rate_limit};
 use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::header::{HeaderMap, RETRY_AFTER};
@@ -28,7 +28,7 @@ async fn read(mut response: Response) -> Result<Vec<u8>, reqwest::Error> {
 }
 
 /// The rate limit that counts a request, and when the request was sent.
-type RequestTurn<'a> = (RequestLimit<'a>, Instant);
+type RequestTurn<'a> = (ApiRequestLimit<'a>, Instant);
 
 /// A successful answer.
 #[derive(Debug, Clone)]
@@ -46,7 +46,7 @@ impl ApiClient {
     ///
     /// # Errors
     /// Every class; unknown only if the request changes something and may have done so.
-    pub async fn send(&self, request: ApiRequest<'_>) -> Result<ApiResponse, ApiError> {
+    pub async fn send(&self, request: HttpRequest<'_>) -> Result<ApiResponse, ApiError> {
         let (what, mutates) = (request.name(), request.changes);
         let turn = self.wait_for_turn(&request).await;
         let url = request.url(&self.base);
@@ -85,7 +85,7 @@ impl ApiClient {
     }
 
     /// `None` if no limit is known for the request.
-    async fn wait_for_turn<'a>(&self, request: &ApiRequest<'a>) -> Option<RequestTurn<'a>> {
+    async fn wait_for_turn<'a>(&self, request: &HttpRequest<'a>) -> Option<RequestTurn<'a>> {
         let limit = (self.limit)(request)?;
         let longest = match request.changes {
             true => self.longest_turn,
@@ -99,7 +99,7 @@ impl ApiClient {
     async fn deliver(
         &self,
         what: &str,
-        request: &ApiRequest<'_>,
+        request: &HttpRequest<'_>,
         url: Url,
     ) -> Result<(HeaderMap, Response), ApiError> {
         let missing = |error| self.missing_answer_error(what, request.changes, error);

@@ -17,7 +17,7 @@ const SLOWEST: u32 = 4;
 
 /// How many requests of one kind a vendor admits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct RequestLimit<'a> {
+pub struct ApiRequestLimit<'a> {
     /// What it counts: requests with the same word, whatever that is.
     pub counted: &'a str,
     /// Requests at once after a pause; at least 1.
@@ -28,7 +28,7 @@ pub struct RequestLimit<'a> {
     pub pause: Span,
 }
 
-impl RequestLimit<'static> {
+impl ApiRequestLimit<'static> {
     /// One bucket for all requests, which the vendor fills for a minute or an hour.
     #[must_use]
     pub const fn of_all(at_once: u32, interval: Duration) -> Self {
@@ -67,7 +67,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl RequestTurns {
-    fn bucket(&self, limit: &RequestLimit<'_>) -> Arc<Bucket> {
+    fn bucket(&self, limit: &ApiRequestLimit<'_>) -> Arc<Bucket> {
         let mut buckets = lock(&self.0);
         if let Some(bucket) = buckets.get(limit.counted) {
             return Arc::clone(bucket);
@@ -81,7 +81,7 @@ impl RequestTurns {
     }
 
     /// Waits for a request's turn, but no longer than `most`: then the vendor decides.
-    pub(super) async fn wait(&self, limit: &RequestLimit<'_>, most: Duration) {
+    pub(super) async fn wait(&self, limit: &ApiRequestLimit<'_>, most: Duration) {
         let bucket = self.bucket(limit);
         let turn = async {
             let _first = bucket.first.lock().await;
@@ -97,19 +97,19 @@ impl RequestTurns {
     }
 
     /// A request was admitted. `rate` is what its answer says about the limit.
-    pub(super) fn admitted(&self, limit: &RequestLimit<'_>, rate: Option<ApiRateLimit>) {
+    pub(super) fn admitted(&self, limit: &ApiRequestLimit<'_>, rate: Option<ApiRateLimit>) {
         lock(&self.bucket(limit).level).admit(Instant::now(), rate);
     }
 
     /// A request that was sent at this time was one too many.
-    pub(super) fn refused(&self, limit: &RequestLimit<'_>, sent: Instant, pause: Span) {
+    pub(super) fn refused(&self, limit: &ApiRequestLimit<'_>, sent: Instant, pause: Span) {
         let pause = Duration::from_nanos(pause.0);
         lock(&self.bucket(limit).level).refuse(sent, Instant::now(), pause);
     }
 }
 
 impl Level {
-    fn full(limit: &RequestLimit<'_>, now: Instant) -> Self {
+    fn full(limit: &ApiRequestLimit<'_>, now: Instant) -> Self {
         Self {
             at_once: limit.at_once,
             usual: limit.interval,
@@ -163,7 +163,7 @@ impl Level {
 mod tests {
     use super::*;
 
-    const LIMIT: RequestLimit<'static> = RequestLimit {
+    const LIMIT: ApiRequestLimit<'static> = ApiRequestLimit {
         counted: "RunInstances",
         at_once: 5,
         interval: Duration::from_millis(500),
@@ -188,7 +188,7 @@ mod tests {
         let took = take(&turns, 34).await;
         assert!(about(took, 14_500), "{took:?}");
         // Another kind of request has a bucket of its own.
-        let other = RequestLimit {
+        let other = ApiRequestLimit {
             counted: "DescribeInstances",
             ..LIMIT
         };
@@ -232,7 +232,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_request_after_a_refusal_and_an_answer_waits_for_the_pause_only() {
         let turns = RequestTurns::default();
-        let limit = RequestLimit::of_all(3_600, Duration::from_secs(1));
+        let limit = ApiRequestLimit::of_all(3_600, Duration::from_secs(1));
         turns.refused(&limit, Instant::now(), Span::from_ms(2_000));
         for _ in 0..5 {
             turns.admitted(&limit, None);

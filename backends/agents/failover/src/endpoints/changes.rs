@@ -5,7 +5,7 @@ use crate::api::is_object_name;
 use crate::exchange::WithdrawnPods;
 use crate::situation::Situation;
 use crate::writes::{ObjectPatch, PatchSequence};
-use quorate_failover::{MachineState, ServiceEndpoint, pods_to_withdraw};
+use quorate_failover::{PeerHealth, ServiceEndpoint, pods_to_withdraw};
 use serde::Deserialize;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -111,7 +111,7 @@ impl ClusterLists {
                 .entry(pod.node)
                 .or_default()
                 .extend(addresses);
-            let is_gone = now.state_of(Some(pod.node)) == MachineState::Gone;
+            let is_gone = now.state_of(Some(pod.node)) == PeerHealth::Gone;
             changes
                 .gone_pods
                 .extend((is_gone && it.is_recorded && !it.gets_traffic).then_some(pod));
@@ -160,11 +160,11 @@ impl ClusterLists {
 impl ServiceSpec {
     /// The state of an endpoint's node, as far as this Service is concerned. Pods that go on working at an avoided
     /// provider keep their node-local Services, and the DNS records by which their peers find them.
-    fn state_of(&self, endpoint: &Endpoint, node: MachineState) -> MachineState {
+    fn state_of(&self, endpoint: &Endpoint, node: PeerHealth) -> PeerHealth {
         let has_own_name = self.cluster_ip == "None" && endpoint.hostname.is_some();
         match node {
-            MachineState::Avoided if has_own_name || self.internal_traffic_policy == "Local" => {
-                MachineState::Answers
+            PeerHealth::Avoided if has_own_name || self.internal_traffic_policy == "Local" => {
+                PeerHealth::Answers
             }
             other => other,
         }
@@ -173,7 +173,7 @@ impl ServiceSpec {
 
 impl<'a> SliceGroup<'a> {
     /// By the uid of the pod.
-    fn withdrawn(&self, state: impl Fn(&Endpoint) -> MachineState) -> BTreeMap<&'a str, Cause> {
+    fn withdrawn(&self, state: impl Fn(&Endpoint) -> PeerHealth) -> BTreeMap<&'a str, Cause> {
         let mut endpoints = Vec::new();
         for (slice, record) in &self.slices {
             let pods = slice
@@ -183,7 +183,7 @@ impl<'a> SliceGroup<'a> {
             endpoints.extend(pods.map(|it| {
                 let node = state(it);
                 let cause = match node {
-                    MachineState::Avoided => Cause::Avoided,
+                    PeerHealth::Avoided => Cause::Avoided,
                     _ => Cause::Lost,
                 };
                 ServiceEndpoint {

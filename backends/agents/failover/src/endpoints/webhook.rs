@@ -10,7 +10,7 @@ use crate::writes::{FIELD_MANAGER, ObjectPatch};
 use axum::{Json, Router, routing};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use quorate_failover::{MachineState, ServiceEndpoint, pods_to_withdraw};
+use quorate_failover::{PeerHealth, ServiceEndpoint, pods_to_withdraw};
 use quorate_model::graph::FAILOVER_PORT;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -129,9 +129,9 @@ pub(super) fn kept_withdrawn(old: &Slice, new: &Slice) -> Vec<Value> {
         pod,
         ready: true,
         node: match pod {
-            Some((_, Cause::Lost)) => MachineState::Lost,
-            Some((_, Cause::Avoided)) => MachineState::Avoided,
-            None => MachineState::Answers,
+            Some((_, Cause::Lost)) => PeerHealth::Lost,
+            Some((_, Cause::Avoided)) => PeerHealth::Avoided,
+            None => PeerHealth::Answers,
         },
         was_lost: false,
     });

@@ -11,7 +11,7 @@ use http::Method;
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::{Client, ResourceExt as _};
-use quorate_failover::MachineState;
+use quorate_failover::PeerHealth;
 use quorate_kubernetes::cloudnative_pg::{
     API, Primaries, SERVICE_LABEL, cluster_of, endpoint_patch, is_labelled_primary, primary_patch,
     slices_path,
@@ -52,7 +52,7 @@ pub(super) fn failovers(
     let state = |pod: &Pod| now.state_of(node_of(pod).and_then(|it| addresses.get(it)).copied());
     clusters.retain(|cluster, pods| {
         now.is_work_of(own, cluster)
-            && pods.iter().any(|it| state(it) == MachineState::Gone)
+            && pods.iter().any(|it| state(it) == PeerHealth::Gone)
             && !pods.iter().any(|it| is_labelled_primary(it.labels()))
     });
     let failover = |(cluster, pods): (String, Vec<&Pod>)| {
@@ -132,7 +132,7 @@ pub(super) async fn label(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use MachineState::{Answers, Gone, Lost};
+    use PeerHealth::{Answers, Gone, Lost};
     use serde_json::from_value;
 
     #[test]

@@ -8,7 +8,7 @@ use crate::system::Intent;
 use http::Method;
 use k8s_openapi::api::core::v1::{Node, Taint};
 use kube::{Client, ResourceExt as _};
-use quorate_failover::{LOST_TAINT, MachineState};
+use quorate_failover::{LOST_TAINT, PeerHealth};
 use serde_json::{Value, json};
 use std::io;
 
@@ -32,10 +32,10 @@ pub(super) async fn remove(client: &Client, nodes: &[Node], now: &Situation) -> 
         .any(|it| taints(it).any(|it| it.key == LOST_TAINT));
     if has_any {
         INTENT.record()?;
-    } else if INTENT.exists() && !now.has(MachineState::is_lost) {
+    } else if INTENT.exists() && !now.has(PeerHealth::is_lost) {
         INTENT.remove()?;
     }
-    let stays = |state, has| has && state >= MachineState::Unknown;
+    let stays = |state, has| has && state >= PeerHealth::Unknown;
     send(client, patches(nodes, now, stays)).await
 }
 
@@ -47,7 +47,7 @@ fn taints(node: &Node) -> impl Iterator<Item = &Taint> {
 fn patches(
     nodes: &[Node],
     now: &Situation,
-    is_wanted: impl Fn(MachineState, bool) -> bool,
+    is_wanted: impl Fn(PeerHealth, bool) -> bool,
 ) -> Vec<(String, Value)> {
     let patch = |node: &Node| {
         let has = taints(node).any(|it| it.key == LOST_TAINT);
@@ -83,12 +83,12 @@ async fn send(client: &Client, patches: Vec<(String, Value)>) -> io::Result<()> 
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
-    use MachineState::{Answers, Gone};
+    use PeerHealth::{Answers, Gone};
     use std::net::Ipv4Addr;
 
     /// A node in each of these states. All have these taints.
     pub(in crate::leaders) fn nodes(
-        states: &[MachineState],
+        states: &[PeerHealth],
         taints: &Value,
     ) -> (Vec<Node>, Situation) {
         let (mut nodes, mut now) = (Vec::new(), Situation::default());

@@ -10,7 +10,7 @@ const INITIATION: u8 = 1;
 const PASSIVE_KEEPALIVE: Duration = Duration::from_secs(10);
 /// Data was sent and nothing received since: a handshake is due after the 10 s in which the peer
 /// must answer, and 5 s for the answer to a handshake (whitepaper, sections 6.1 and 6.5).
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 
 impl TunnelPeer {
     /// Sends what is due by time: handshakes, retries, keepalives. Call it a few times per second.
@@ -43,7 +43,7 @@ impl TunnelPeer {
             return;
         };
         let since = |at: Option<Duration>| at.map(|at| now.steady.saturating_sub(at));
-        if due.is_none() && since(self.unanswered) >= Some(ANSWER_TIMEOUT) {
+        if due.is_none() && since(self.unanswered) >= Some(RESPONSE_TIMEOUT) {
             self.unanswered = None;
             due = length(tunnel.format_handshake_initiation(out.room(MESSAGE_BYTES), false));
         }

@@ -5,7 +5,7 @@ use quorate_fake_cluster::{FakeApi, TestPki, merge};
 use quorate_manifest::manifest::VolumeConsent;
 use quorate_model::call::ClusterView;
 use quorate_model::resource::ResourceId;
-use quorate_reconcile::copies::{Copies, Disruption};
+use quorate_reconcile::data_guard::{DataGuard, Disruption};
 use serde_json::{Value, json};
 
 const SET: &str = "/apis/apps/v1/namespaces/default/statefulsets/db";
@@ -85,7 +85,7 @@ async fn advice_to_annotate_a_stateful_set_lets_its_replica_move() {
             data: observe(&adapter, ResourceId::new("shop")).await.data,
             ..ClusterView::default()
         };
-        let (mut copies, machine) = (Copies::of(&view), ResourceId::new("shop/w/2"));
+        let (mut copies, machine) = (DataGuard::of(&view), ResourceId::new("shop/w/2"));
         for &step in steps {
             let allowed = copies.allow(&machine, step, &VolumeConsent::default());
             allowed.map_err(|refusal| refusal.with_way_out(&machine))?;

@@ -2,7 +2,7 @@
 //! backup may be that of an empty rehearsal.
 
 use crate::messages::joined;
-use quorate_backup::BackupCopy;
+use quorate_backup::StoredBackup;
 
 /// What the command line and the state say about the backup.
 pub(super) struct BackupRequest<'a> {
@@ -23,7 +23,7 @@ pub(super) enum BackupChoiceError {
     #[error("{doubt}: choose one with `--uid UID` or `--snapshot NAME`. The bucket has {}", clusters(.all, *known))]
     Unclear {
         doubt: BackupDoubt,
-        all: Vec<BackupCopy>,
+        all: Vec<StoredBackup>,
         known: Option<u64>,
     },
 }
@@ -47,7 +47,7 @@ pub(super) fn whose(uid: Option<u64>) -> String {
 
 impl BackupRequest<'_> {
     /// `all` are sorted by cluster, then by time.
-    pub(super) fn choose(&self, all: &[BackupCopy]) -> Result<BackupCopy, BackupChoiceError> {
+    pub(super) fn choose(&self, all: &[StoredBackup]) -> Result<StoredBackup, BackupChoiceError> {
         let (Some(first), Some(last)) = (all.first(), all.last()) else {
             return Err(BackupChoiceError::NoBackups(self.cluster.to_owned()));
         };
@@ -67,8 +67,8 @@ impl BackupRequest<'_> {
         Ok(last.clone())
     }
 
-    fn named(&self, all: &[BackupCopy]) -> Result<BackupCopy, BackupChoiceError> {
-        let of_cluster = |backup: &&BackupCopy| self.uid.is_none() || backup.uid == self.uid;
+    fn named(&self, all: &[StoredBackup]) -> Result<StoredBackup, BackupChoiceError> {
+        let of_cluster = |backup: &&StoredBackup| self.uid.is_none() || backup.uid == self.uid;
         let backups: Vec<_> = all.iter().filter(of_cluster).collect();
         let Some(newest) = backups.last() else {
             return Err(self.ask(BackupDoubt::UnknownUid { uid: self.uid }, all));
@@ -83,7 +83,7 @@ impl BackupRequest<'_> {
             })
     }
 
-    fn ask(&self, doubt: BackupDoubt, all: &[BackupCopy]) -> BackupChoiceError {
+    fn ask(&self, doubt: BackupDoubt, all: &[StoredBackup]) -> BackupChoiceError {
         BackupChoiceError::Unclear {
             doubt,
             all: all.to_vec(),
@@ -93,10 +93,10 @@ impl BackupRequest<'_> {
 }
 
 /// The newest backup of each cluster, for people.
-fn clusters(all: &[BackupCopy], known: Option<u64>) -> String {
+fn clusters(all: &[StoredBackup], known: Option<u64>) -> String {
     let clusters = all.chunk_by(|one, next| one.uid == next.uid);
     let clusters = clusters.filter_map(|backups| {
-        let BackupCopy { uid, name } = backups.last()?;
+        let StoredBackup { uid, name } = backups.last()?;
         let own = match uid.is_some() && *uid == known {
             true => ", which matches the state",
             false => "",
@@ -125,7 +125,7 @@ mod tests {
         wish: &BackupRequest<'_>,
         all: &[[(Option<u64>, &str); 2]],
     ) -> Result<String, BackupChoiceError> {
-        let backups = all.iter().flatten().map(|(uid, name)| BackupCopy {
+        let backups = all.iter().flatten().map(|(uid, name)| StoredBackup {
             uid: *uid,
             name: (*name).to_owned(),
         });

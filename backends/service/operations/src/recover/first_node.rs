@@ -63,7 +63,7 @@ fn stopping_after_init(
         let (port, cluster) = (Arc::clone(&port), Arc::clone(&cluster));
         let (authorities, stop) = (Arc::clone(&authorities), stop.clone());
         Box::pin(async move {
-            cluster.put_authorities(&call, &authorities).await?;
+            cluster.put_cas(&call, &authorities).await?;
             let answer = port(call).await;
             if answer.is_ok() {
                 let _ended = stop.send(StopRequest::Terminate);

@@ -1,6 +1,6 @@
 //! The file that lets an interrupted recovery continue.
 
-use quorate_backup::BackupCopy;
+use quorate_backup::StoredBackup;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -18,8 +18,8 @@ pub(super) struct RecoveryProgress {
 }
 
 impl RecoveryProgress {
-    pub(super) fn backup(&self) -> BackupCopy {
-        BackupCopy {
+    pub(super) fn backup(&self) -> StoredBackup {
+        StoredBackup {
             uid: self.uid,
             name: self.snapshot.clone(),
         }

@@ -5,7 +5,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use quorate_model::call::{ClusterView, VolumeSystem};
-use quorate_reconcile::copies::Copies;
+use quorate_reconcile::data_guard::DataGuard;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct SlackLabels {
@@ -57,7 +57,7 @@ impl DataMetrics {
     }
 
     pub(super) fn observe(&self, view: &ClusterView) {
-        match Copies::of(view).tolerance() {
+        match DataGuard::of(view).tolerance() {
             None => self.slack.clear(),
             Some(tolerance) => {
                 for (before, slack) in [

@@ -6,7 +6,7 @@ use quorate_driver::{RunNews, RunObserver, RunningCall, is_read_step};
 use quorate_manifest::time::Time;
 use quorate_model::call::{CertificateReport, Reply};
 use quorate_operations::Messages;
-use quorate_reconcile::seam::{Notice, WithheldFor};
+use quorate_reconcile::seam::{Notice, WaitReason};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::SystemTime;
@@ -83,7 +83,7 @@ impl NewsWatcher {
         self.logged_blocked = now;
     }
 
-    fn withheld(&mut self, cause: WithheldFor, why: &str) {
+    fn withheld(&mut self, cause: WaitReason, why: &str) {
         self.observed();
         self.metrics.converged.set(0);
         self.metrics.withheld.set(Some(cause));
@@ -91,11 +91,11 @@ impl NewsWatcher {
             return;
         }
         match cause {
-            WithheldFor::Notice(left) => self
+            WaitReason::Notice(left) => self
                 .messages
                 .line(&format!("in {} {why}", left - TIME_TO_TAKE)),
-            WithheldFor::OtherState => self.messages.line(&format!("changes are blocked: {why}")),
-            WithheldFor::Pause | WithheldFor::Confirmation => self.messages.line(why),
+            WaitReason::OtherState => self.messages.line(&format!("changes are blocked: {why}")),
+            WaitReason::Pause | WaitReason::Confirmation => self.messages.line(why),
         }
     }
 

@@ -3,7 +3,7 @@
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
-use quorate_reconcile::seam::WithheldFor;
+use quorate_reconcile::seam::WaitReason;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 const OTHER_STATE: &str = "other-state";
@@ -30,12 +30,12 @@ impl WithheldMetric {
     }
 
     /// Sets what the engine waits for. None: it carries out its plans.
-    pub(super) fn set(&self, cause: Option<WithheldFor>) {
+    pub(super) fn set(&self, cause: Option<WaitReason>) {
         let current = cause.map(|cause| match cause {
-            WithheldFor::OtherState => OTHER_STATE,
-            WithheldFor::Confirmation => CONFIRMATION,
-            WithheldFor::Pause => PAUSE,
-            WithheldFor::Notice(_) => NOTICE,
+            WaitReason::OtherState => OTHER_STATE,
+            WaitReason::Confirmation => CONFIRMATION,
+            WaitReason::Pause => PAUSE,
+            WaitReason::Notice(_) => NOTICE,
         });
         let unconfirmed = self.has_unconfirmed_manifest.load(Ordering::Relaxed);
         for cause in [OTHER_STATE, CONFIRMATION, PAUSE, NOTICE] {

@@ -4,7 +4,7 @@ use super::FakeGoogle;
 use super::catalog::link;
 use super::operations::NewOperation;
 use super::refusal::{GoogleFields, GoogleRefusal, GoogleResult};
-use super::store::{GoogleKind, GoogleObject, OperationEnd, OperationError, path_in};
+use super::store::{GoogleKind, GoogleObject, GoogleOperationError, OperationEnd, path_in};
 use crate::account::VendorContext;
 use crate::wire::VendorResponse;
 use quorate_manifest::time::{Span, Time};
@@ -19,7 +19,7 @@ pub(super) struct Insertion {
     pub(super) lasts: Span,
     pub(super) end: OperationEnd,
     /// Nothing is made.
-    pub(super) error: Option<OperationError>,
+    pub(super) error: Option<GoogleOperationError>,
 }
 
 /// Lower-case letters, digits and hyphens, with a letter first (RFC 1035).

@@ -4,7 +4,7 @@ use super::FakeGoogle;
 use super::catalog::{self, link};
 use super::insert::{Insertion, body_of};
 use super::refusal::{GoogleFields, GoogleRefusal, GoogleResult};
-use super::store::{GoogleObject, OperationEnd, OperationError, path_in};
+use super::store::{GoogleObject, GoogleOperationError, OperationEnd, path_in};
 use crate::account::{MachineShortage, VendorContext};
 use crate::faults::VendorFaultTarget;
 use ipnet::Ipv4Net;
@@ -77,7 +77,7 @@ impl FakeGoogle {
             });
         }
         let (lasts, good) = self.account.build_time(context, target, "instance", name);
-        let error = (!good).then(|| OperationError {
+        let error = (!good).then(|| GoogleOperationError {
             status: 500,
             code: "INTERNAL_ERROR".to_owned(),
             message: "Internal error. Please try again or contact Google Support.".to_owned(),
@@ -95,7 +95,7 @@ impl FakeGoogle {
         &self,
         context: &mut VendorContext<'_>,
         target: VendorFaultTarget<'_>,
-    ) -> Option<OperationError> {
+    ) -> Option<GoogleOperationError> {
         let all = self.store.objects.values();
         let all = all.filter(|it| it.kind.one == "instance");
         let halted = |status: &Value| status == "TERMINATED" || status == "SUSPENDED";
@@ -185,14 +185,14 @@ fn check_image(fields: &GoogleFields, project: &str) -> GoogleResult<()> {
     catalog::image(&whole).map(|_| ())
 }
 
-fn shortage_error(shortage: MachineShortage, region: &str, zone: &str) -> OperationError {
+fn shortage_error(shortage: MachineShortage, region: &str, zone: &str) -> GoogleOperationError {
     match shortage {
-        MachineShortage::Quota => OperationError {
+        MachineShortage::Quota => GoogleOperationError {
             status: 403,
             code: "QUOTA_EXCEEDED".to_owned(),
             message: format!("Quota 'CPUS' exceeded.  Limit: 24.0 in region {region}."),
         },
-        MachineShortage::SoldOut(code) => OperationError {
+        MachineShortage::SoldOut(code) => GoogleOperationError {
             status: 503,
             code: code.unwrap_or_else(|| "ZONE_RESOURCE_POOL_EXHAUSTED".to_owned()),
             message: format!(

@@ -3,7 +3,7 @@
 use super::FakeGoogle;
 use super::catalog::link;
 use super::refusal::{GoogleRefusal, GoogleResult};
-use super::store::{ACCESS_CONFIG, GoogleOperation, OperationEnd, OperationError};
+use super::store::{ACCESS_CONFIG, GoogleOperation, GoogleOperationError, OperationEnd};
 use crate::account::VendorContext;
 use crate::wire::{VendorRequest, VendorResponse};
 use quorate_manifest::time::{Span, Time};
@@ -19,7 +19,7 @@ pub(super) struct NewOperation<'a> {
     pub(super) target_id: u64,
     pub(super) lasts: Span,
     pub(super) end: OperationEnd,
-    pub(super) error: Option<OperationError>,
+    pub(super) error: Option<GoogleOperationError>,
 }
 
 impl FakeGoogle {

@@ -5,7 +5,7 @@ use super::FakeGoogle;
 use super::instances::{SHORTAGE, last};
 use super::operations::NewOperation;
 use super::refusal::{GoogleRefusal, GoogleResult};
-use super::store::{ACCESS_CONFIG, OperationEnd, OperationError};
+use super::store::{ACCESS_CONFIG, GoogleOperationError, OperationEnd};
 use crate::account::VendorContext;
 use crate::faults::VendorFaultTarget;
 use crate::wire::VendorResponse;
@@ -66,7 +66,7 @@ impl FakeGoogle {
         &mut self,
         context: &mut VendorContext<'_>,
         body: &mut Value,
-    ) -> Result<(), OperationError> {
+    ) -> Result<(), GoogleOperationError> {
         let text = |field: &str| last(body[field].as_str().unwrap_or_default());
         let zone = text("zone");
         let target = VendorFaultTarget {

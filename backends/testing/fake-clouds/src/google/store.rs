@@ -57,7 +57,7 @@ pub(super) enum OperationEnd {
 
 /// Why an operation fails.
 #[derive(Debug, Clone)]
-pub(super) struct OperationError {
+pub(super) struct GoogleOperationError {
     pub(super) status: u16,
     pub(super) code: String,
     pub(super) message: String,
@@ -75,7 +75,7 @@ pub(super) struct GoogleOperation {
     pub(super) begun: Time,
     pub(super) ends: Time,
     pub(super) end: OperationEnd,
-    pub(super) error: Option<OperationError>,
+    pub(super) error: Option<GoogleOperationError>,
     pub(super) over: bool,
 }
 

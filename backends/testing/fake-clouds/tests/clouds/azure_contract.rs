@@ -14,7 +14,7 @@ use quorate_providers::azure::{AzureAdapter, AzureApi};
 use quorate_providers::cloud::{ObjectFilter, VendorApi as _};
 use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest, exchange};
 use quorate_testing::openapi::{read, specs_folder};
-use quorate_vendor_http::http::ApiRequest;
+use quorate_vendor_http::http::HttpRequest;
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -187,9 +187,9 @@ async fn all_bodies() -> (Vec<RecordedBody>, Vec<RecordedBody>) {
         .await;
     let stop = format!("{}/deallocate", machines.unwrap()[0].id);
     let query = [("api-version".to_owned(), "2026-04-01".to_owned())];
-    let stop = adapter.api().send(ApiRequest {
+    let stop = adapter.api().send(HttpRequest {
         query: &query,
-        ..ApiRequest::change(Method::POST, &stop)
+        ..HttpRequest::change(Method::POST, &stop)
     });
     stop.await.unwrap();
     for verb in [Verb::Start, Verb::Restart] {

@@ -48,7 +48,7 @@ pub struct EtcdBackup {
     pub keep: u32,
 }
 
-fn default_copies() -> u32 {
+fn default_replicas() -> u32 {
     30
 }
 

@@ -39,7 +39,7 @@ impl Storage {
     /// The copies that a volume needs to take writes. For Ceph that is a pool's default `min_size`
     /// (<https://docs.ceph.com/en/reef/rados/configuration/pool-pg-config-ref/>).
     #[must_use]
-    pub fn copies_to_write(&self) -> u32 {
+    pub fn replicas_to_write(&self) -> u32 {
         match self.engine {
             StorageEngine::Longhorn => 1,
             StorageEngine::RookCeph => self.replicas.div_ceil(2).max(1),

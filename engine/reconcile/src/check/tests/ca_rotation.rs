@@ -1,15 +1,15 @@
 //! Plans that would let nodes of a cluster distrust each other.
 
 use super::*;
-use quorate_model::call::{AuthorityReport, AuthorityStage, CertificateAge};
+use quorate_model::call::{CaReport, CaRotationStage, CertificateAge};
 
 /// A built cluster whose nodes are at this stage with new certificate authorities.
-fn at(manifest: &Arc<Manifest>, stage: AuthorityStage) -> Observation {
+fn at(manifest: &Arc<Manifest>, stage: CaRotationStage) -> Observation {
     let mut observed = built(manifest);
     let nodes = observed.cluster().unwrap().nodes.clone();
     for node in nodes {
         let report = observed.machines.get_mut(&node.machine).unwrap();
-        report.as_mut().unwrap().authorities = Some(AuthorityReport {
+        report.as_mut().unwrap().authorities = Some(CaReport {
             issued_s: 7,
             expires_s: 9,
             age: CertificateAge::Fresh,
@@ -28,13 +28,13 @@ fn problems(plan: &Plan, observed: &Observation) -> Vec<String> {
 fn nodes_go_on_only_when_all_others_have_followed() {
     let manifest = three_clouds();
     for (stage, before) in [
-        (AuthorityStage::Trusted, AuthorityStage::Known),
-        (AuthorityStage::Used, AuthorityStage::Trusted),
+        (CaRotationStage::Trusted, CaRotationStage::Known),
+        (CaRotationStage::Used, CaRotationStage::Trusted),
     ] {
         let mut observed = at(&manifest, stage);
         let plan = plan(&desired(&manifest), &observed);
         let steps = plan.steps.iter();
-        let steps = steps.filter(|step| step.resource.authority_step().is_some());
+        let steps = steps.filter(|step| step.resource.ca_rotation_step().is_some());
         assert_eq!(steps.count(), observed.cluster().unwrap().nodes.len());
         assert_eq!(problems(&plan, &observed), [""; 0]);
         // A worker: only control planes have connections with it.
@@ -57,7 +57,7 @@ fn nodes_go_on_only_when_all_others_have_followed() {
 #[test]
 fn control_planes_take_a_step_one_after_the_other() {
     let manifest = three_clouds();
-    let observed = at(&manifest, AuthorityStage::Trusted);
+    let observed = at(&manifest, CaRotationStage::Trusted);
     let mut plan = plan(&desired(&manifest), &observed);
     plan.steps.iter_mut().for_each(|step| step.after.clear());
     let found = problems(&plan, &observed);
@@ -66,7 +66,7 @@ fn control_planes_take_a_step_one_after_the_other() {
         .filter(|text| text.contains("at the same time as"));
     assert_eq!(named.count(), 2, "{found:#?}");
 
-    let observed = at(&manifest, AuthorityStage::Used);
+    let observed = at(&manifest, CaRotationStage::Used);
     let mut plan = super::plan(&desired(&manifest), &observed);
     plan.steps.iter_mut().for_each(|step| step.change = None);
     let found = problems(&plan, &observed);

@@ -3,7 +3,7 @@
 use super::*;
 use crate::engine::Preview;
 use crate::plan::WaitCondition;
-use quorate_model::call::{ApiError, CopyState, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass, VolumeReplicaState};
 use quorate_model::fixtures::with_data;
 
 fn with_ceph(change: impl FnOnce(&mut Manifest)) -> Arc<Manifest> {
@@ -98,7 +98,7 @@ fn find_title(plan: &Plan, title: &str) -> u32 {
 fn check_refuses_a_drain_that_stops_writes() {
     let found = problems(upgrade, |_, observed| {
         let view = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-        view.data.volumes[0].copies[2].state = CopyState::Unknown;
+        view.data.volumes[0].copies[2].state = VolumeReplicaState::Unknown;
     });
     assert!(
         found.contains("drain shop/w/1/worker is refused: without this node"),

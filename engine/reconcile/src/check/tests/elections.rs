@@ -28,7 +28,7 @@ fn lose(observed: &mut Observation, machine: &ResourceId) {
     nodes.for_each(|node| node.ready &= node.machine != *machine);
 }
 
-fn is_held(plan: &Plan, resource: &ResourceId, why: &str) -> bool {
+fn is_blocked(plan: &Plan, resource: &ResourceId, why: &str) -> bool {
     let mut held = plan.held.iter();
     held.any(|held| held.resource == *resource && held.reason.contains(why))
 }
@@ -46,7 +46,11 @@ fn lost_leader_is_replaced_after_the_next_election() {
     lose(&mut observed, &machine);
     let before = plan_of(&desired, &observed);
     assert_eq!(titles(&before), [""; 0]);
-    assert!(is_held(&before, &machine, "elected"), "{:?}", before.held);
+    assert!(
+        is_blocked(&before, &machine, "elected"),
+        "{:?}",
+        before.held
+    );
 
     members(&mut observed)[leader].leader = false;
     members(&mut observed)[(leader + 1) % 3].leader = true;
@@ -80,7 +84,7 @@ fn members_stay_while_the_leader_does_not_know_that_its_quorum_is_lost() {
                 Some(_) => machine.clone(),
                 None => machine.child("etcd"),
             };
-            assert!(is_held(&plan, &id, "quorum"), "{id}: {:?}", plan.held);
+            assert!(is_blocked(&plan, &id, "quorum"), "{id}: {:?}", plan.held);
         }
     }
 }

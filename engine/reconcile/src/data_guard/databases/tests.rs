@@ -1,9 +1,9 @@
 //! The rule for the replicas of databases, case by case.
 
 use super::*;
-use crate::copies::tests::{cluster, worker};
+use crate::data_guard::tests::{cluster, worker};
 use Disruption::{Destroy, Interrupt, Retire, SwitchOver};
-use quorate_model::call::{ClusterView, CopyState, CopyView, VolumeSystem};
+use quorate_model::call::{ClusterView, VolumeReplicaState, VolumeReplicaView, VolumeSystem};
 
 /// A cluster with the database `shop/db`, which should have three replicas and writes with two. Each letter is a
 /// worker, from 1: it has the `P`rimary, or a replica that is `C`urrent, `L`ags or is `U`nknown. `x` is on a node
@@ -27,9 +27,9 @@ pub(crate) fn database(workers: &str) -> ClusterView {
         view.data.volumes.push(VolumeView {
             name: format!("pv-{number}"),
             claims: vec![format!("shop/db-{number}")],
-            copies: vec![CopyView {
+            copies: vec![VolumeReplicaView {
                 machine: worker(number),
-                state: CopyState::Good,
+                state: VolumeReplicaState::Good,
             }],
             ..volume.clone()
         });
@@ -54,7 +54,7 @@ pub(crate) fn database(workers: &str) -> ClusterView {
 
 /// What the guard says about a switchover, a drain, giving the replica up, and a deletion of the first worker.
 fn verdicts(view: &ClusterView, consent: &VolumeConsent) -> String {
-    let verdict = |disruption| match Copies::of(view).allow(&worker(1), disruption, consent) {
+    let verdict = |disruption| match DataGuard::of(view).allow(&worker(1), disruption, consent) {
         Ok(_) => "yes",
         Err(refusal) if refusal.needs_new_plan() => "plan",
         Err(refusal) if refusal.passes() => "wait",
@@ -155,7 +155,7 @@ fn two_replicas_on_one_machine_go_one_at_a_time_and_the_primary_last() {
 fn volume_that_is_no_replica_keeps_the_machine_and_says_how_to_declare_it() {
     let mut view = database("RPCC");
     view.data.databases[0].replicas[0].volumes.clear();
-    let refusal = Copies::of(&view).allow(&worker(1), Destroy, &VolumeConsent::default());
+    let refusal = DataGuard::of(&view).allow(&worker(1), Destroy, &VolumeConsent::default());
     let text = refusal.unwrap_err().with_way_out(&worker(1));
     assert!(
         text.starts_with("the node has the last replica of shop/db-1"),

@@ -40,7 +40,7 @@ impl fmt::Display for WaitingPods {
 }
 
 #[derive(Default)]
-pub(super) struct Growth {
+pub(super) struct ScaleUp {
     /// By the index of the pool.
     pub(super) purchases: BTreeMap<usize, Purchase>,
     pub(super) waiting: Vec<WaitingPods>,
@@ -84,7 +84,7 @@ struct Market<'a, 'view> {
     offers: Vec<Offer>,
     /// The pool of each node that was bought.
     bought: BTreeMap<NodeId, usize>,
-    growth: Growth,
+    growth: ScaleUp,
 }
 
 /// Binds the waiting pods in the forecast, on new nodes where they need them.
@@ -94,13 +94,13 @@ pub(super) fn grow(
     topology: &Topology,
     observed: &Observation,
     now: Time,
-) -> Growth {
+) -> ScaleUp {
     let displaced = std::mem::take(&mut forecast.displaced);
     let groups = forecast.view.pending.iter().chain(displaced);
     let mut waiting: Vec<_> = groups.map(|it| (it, forecast.pods_of(it))).collect();
     waiting.retain(|(_, pods)| !pods.is_empty());
     if waiting.is_empty() {
-        return Growth::default();
+        return ScaleUp::default();
     }
     // The largest first: small ones fill the gaps.
     waiting.sort_by_key(|(_, pods)| {
@@ -116,7 +116,7 @@ pub(super) fn grow(
         now,
         offers: Vec::new(),
         bought: BTreeMap::new(),
-        growth: Growth::default(),
+        growth: ScaleUp::default(),
     };
     for (pool, _) in scaled_pools(&topology.manifest) {
         market.make_offers(pool);

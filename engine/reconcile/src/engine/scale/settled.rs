@@ -1,7 +1,7 @@
 //! The machines that a cluster has once the autoscaler has made room for the manifest's workloads.
 
 use super::forecast::{Forecast, SEED};
-use super::grow::{Growth, grow};
+use super::grow::{ScaleUp, grow};
 use super::{Scaling, scaled_pools};
 use quorate_manifest::manifest::{Manifest, Role};
 use quorate_manifest::time::Time;
@@ -80,9 +80,9 @@ impl GrowingCluster {
     }
 
     /// What the autoscaler orders for the pending pods.
-    fn growth(&self, topology: &Topology, inputs: &TopologyInputs) -> Growth {
+    fn growth(&self, topology: &Topology, inputs: &TopologyInputs) -> ScaleUp {
         if self.pending.is_empty() {
-            return Growth::default();
+            return ScaleUp::default();
         }
         let pools = scaled_pools(&topology.manifest);
         let sizes = pools.map(|(_, pool)| (pool.name.clone(), inputs.size_of(pool)));

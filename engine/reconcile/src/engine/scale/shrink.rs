@@ -2,7 +2,7 @@
 //! data let them go.
 
 use super::forecast::{Forecast, SEED};
-use crate::copies::{Copies, Disruption};
+use crate::data_guard::{DataGuard, Disruption};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ClusterView, NodeView};
@@ -79,13 +79,18 @@ pub(super) fn verdicts(
     cluster: &ClusterView,
     manifest: &Manifest,
 ) -> Verdicts {
-    let copies = Copies::of(cluster);
+    let copies = DataGuard::of(cluster);
     let mut candidates = candidates.to_vec();
     // Those whose time is running are judged again. One without copies goes first: nothing has to be moved.
     candidates.sort_by_key(|node| {
         let is_new = !idle.0.contains_key(&node.machine);
-        let has_copies = copies.volumes_on(&node.machine).next().is_some();
-        (is_new, has_copies, node.load_permille, &node.machine)
+        let has_volume_replicas = copies.volumes_on(&node.machine).next().is_some();
+        (
+            is_new,
+            has_volume_replicas,
+            node.load_permille,
+            &node.machine,
+        )
     });
     forecast.move_leaving_pods();
     let mut verdicts = Verdicts::default();

@@ -6,14 +6,14 @@ use crate::engine::Mode;
 use crate::plan::Plan;
 use quorate_manifest::manifest::{Firewall, Manifest};
 use quorate_manifest::time::Span;
-use quorate_model::resource::{Kind, PacketFilter, ResourceSpec};
+use quorate_model::resource::{HostFirewall, Kind, ResourceSpec};
 use std::sync::Arc;
 
 const KEEP: Mode = Mode::Keep {
     interval: Span::from_secs(60),
 };
 
-fn filters(plan: &Plan) -> Vec<&PacketFilter> {
+fn filters(plan: &Plan) -> Vec<&HostFirewall> {
     let specs = plan.steps.iter().filter_map(|step| step.desired.as_ref());
     let filters = specs.filter_map(|resource| match &resource.spec {
         ResourceSpec::Peer { access, .. } => Some(&access.filter),
@@ -38,11 +38,11 @@ fn service_sets_no_first_filter_unless_the_manifest_has_a_firewall() {
         engine.preview(mode).expect("there is room").plan
     };
     let applied = plan(&plain, Mode::Apply);
-    assert_eq!(filters(&applied), [&PacketFilter::Closed; 2]);
+    assert_eq!(filters(&applied), [&HostFirewall::Closed; 2]);
     let kept = plan(&plain, KEEP);
-    assert_eq!(filters(&kept), [&PacketFilter::Later; 2]);
+    assert_eq!(filters(&kept), [&HostFirewall::Later; 2]);
     let mut asked = Manifest::clone(&plain);
     asked.spec.firewall = Some(Firewall::default());
     let asked = plan(&Arc::new(asked), KEEP);
-    assert_eq!(filters(&asked), [&PacketFilter::Closed; 2]);
+    assert_eq!(filters(&asked), [&HostFirewall::Closed; 2]);
 }

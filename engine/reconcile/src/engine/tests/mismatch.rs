@@ -3,7 +3,7 @@
 use super::test_cluster::{TestCluster, manifest};
 use crate::engine::{Mode, StateMismatch};
 use crate::journal::{JournalEntry, JournalState};
-use crate::seam::{EngineExit, Notice, WithheldFor};
+use crate::seam::{EngineExit, Notice, WaitReason};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Span;
 use quorate_model::resource::ResourceId;
@@ -118,7 +118,7 @@ fn old_state_changes_nothing_and_adoption_is_the_way_out() {
             other => panic!("{other:?}"),
         }
         assert_nothing_changes(&mut cluster, &small, &[Mode::Apply]);
-        let cause = WithheldFor::OtherState;
+        let cause = WaitReason::OtherState;
         let says = |it: &Notice| matches!(it, Notice::Withheld { cause: c, .. } if *c == cause);
         assert!(cluster.notices.iter().any(says));
 

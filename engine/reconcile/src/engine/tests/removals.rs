@@ -2,7 +2,7 @@
 
 use super::test_cluster::{TestCluster, manifest};
 use crate::engine::Mode;
-use crate::seam::{EngineExit, Notice, WithheldFor};
+use crate::seam::{EngineExit, Notice, WaitReason};
 use quorate_manifest::manifest::{Cluster, Manifest};
 use quorate_model::resource::ResourceId;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ fn protected(manifest: &Manifest) -> Arc<Manifest> {
 }
 
 /// What the last service has waited for in its last round.
-fn waits_for(cluster: &TestCluster) -> Option<WithheldFor> {
+fn waits_for(cluster: &TestCluster) -> Option<WaitReason> {
     let mut notices = cluster.notices.iter().rev();
     notices.find_map(|notice| match notice {
         Notice::Withheld { cause, .. } => Some(*cause),
@@ -52,7 +52,7 @@ fn service_announces_removals_and_does_nothing_meanwhile() {
         let mut cluster = TestCluster::guarded(&whole);
         let before = cluster.journal.clone();
         assert_eq!(cluster.keep(&changed, 290), NOTHING);
-        assert!(matches!(waits_for(&cluster), Some(WithheldFor::Notice(_))));
+        assert!(matches!(waits_for(&cluster), Some(WaitReason::Notice(_))));
         assert_eq!(cluster.keep(&whole, 600), NOTHING);
         assert_eq!(cluster.journal, before, "taking it back costs nothing");
         assert!(deletes(&cluster.keep(&changed, 330), id), "{id}");
@@ -77,7 +77,7 @@ fn protection_outlasts_a_manifest_that_lacks_it() {
         let mut cluster = TestCluster::guarded(&protecting);
         let cut_off = manifest(2, &[]);
         assert_eq!(cluster.keep(&cut_off, 3_600), NOTHING);
-        assert_eq!(waits_for(&cluster), Some(WithheldFor::Confirmation));
+        assert_eq!(waits_for(&cluster), Some(WaitReason::Confirmation));
         for mode in [Mode::Apply, Mode::Destroy] {
             let (_, exit) = cluster.run(&cut_off, mode, None);
             assert!(matches!(exit, EngineExit::Incomplete(_)), "{exit:?}");
@@ -159,7 +159,7 @@ fn pause_stops_the_changes_of_a_service_and_not_its_observations() {
     assert!(cluster.notices.contains(&Notice::Converged));
     for machines in [1, 3] {
         assert_eq!(cluster.keep(&paused(machines), 3_600), NOTHING);
-        assert_eq!(waits_for(&cluster), Some(WithheldFor::Pause));
+        assert_eq!(waits_for(&cluster), Some(WaitReason::Pause));
         assert!(cluster.calls.len() > 100);
     }
     assert_eq!(cluster.apply(&paused(3)), EngineExit::Converged);

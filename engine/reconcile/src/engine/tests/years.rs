@@ -9,13 +9,13 @@ use crate::seam::{Effect, Event};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{
-    AdapterId, AuthorityReport, AuthorityStage, Call, CertificateAge, CertificateHash,
-    CertificateReport, ClusterCa, ClusterView, Reply, Verb,
+    AdapterId, CaReport, CaRotationStage, Call, CertificateAge, CertificateHash, CertificateReport,
+    ClusterCa, ClusterView, Reply, Verb,
 };
 use quorate_model::fixtures::manifest;
 use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
-use quorate_model::resource::{AuthorityStep, ResourceId};
+use quorate_model::resource::{CaRotationStep, ResourceId};
 use quorate_model::topology::{Topology, TopologyInputs};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -32,7 +32,7 @@ struct AgingWorld {
     /// When each set of certificate authorities was issued.
     authorities: Vec<Time>,
     /// The number of the newest set that each node has, and what it does with it.
-    stages: BTreeMap<ResourceId, (usize, AuthorityStage)>,
+    stages: BTreeMap<ResourceId, (usize, CaRotationStage)>,
     /// The certificate authorities that the engine recorded.
     pinned: Vec<ClusterCa>,
 }
@@ -79,7 +79,7 @@ impl AgingWorld {
             (AdapterId::Cluster, Verb::Read) => Reply::Cluster(self.cluster()),
             (AdapterId::Cluster, Verb::MoveLeader) => Reply::Done,
             (AdapterId::Cluster, Verb::Update) => {
-                if let Some(step) = call.target.authority_step() {
+                if let Some(step) = call.target.ca_rotation_step() {
                     self.take(&machine, step);
                 } else {
                     assert!(call.target.is_certificates(), "{}", call.target);
@@ -140,18 +140,13 @@ fn hashes(set: usize) -> ClusterCa {
 }
 
 impl AgingWorld {
-    fn authorities(&self, machine: &ResourceId) -> Option<AuthorityReport> {
+    fn authorities(&self, machine: &ResourceId) -> Option<CaReport> {
         let (set, stage) = *self.stages.get(machine)?;
         let seconds = |at: Time| at.since(Time::ZERO).as_secs();
         let (issued, now) = (self.authorities[set], seconds(self.now));
         let all = CertificateReport::new(seconds(issued), seconds(issued + YEAR.times(10)), now);
         assert_ne!(all.age, CertificateAge::Expired, "{machine}");
-        Some(AuthorityReport::new(
-            seconds(issued),
-            all,
-            stage,
-            (None, now),
-        ))
+        Some(CaReport::new(seconds(issued), all, stage, (None, now)))
     }
 
     /// The cluster, as the first control plane shows it.
@@ -159,23 +154,23 @@ impl AgingWorld {
         let mut view = self.observed.cluster().unwrap().clone();
         let shown = self.stages.get(&ResourceId::new("shop/cp/1"));
         if let Some((set, stage)) = shown.copied() {
-            let alone = stage == AuthorityStage::Alone;
+            let alone = stage == CaRotationStage::Alone;
             view.ca = Some(hashes(if alone { set } else { set - 1 }).into());
             view.next_ca = (!alone).then(|| Box::new(hashes(set)));
         }
         view
     }
 
-    fn take(&mut self, machine: &ResourceId, step: AuthorityStep) {
-        if step == AuthorityStep::Make {
+    fn take(&mut self, machine: &ResourceId, step: CaRotationStep) {
+        if step == CaRotationStep::Make {
             self.authorities.push(self.now);
         }
         let newest = self.authorities.len() - 1;
         let (needed, stage) = match step {
-            AuthorityStep::Make => (None, AuthorityStage::Known),
-            AuthorityStep::Trust => (None, AuthorityStage::Trusted),
-            AuthorityStep::Use => (Some(AuthorityStage::Trusted), AuthorityStage::Used),
-            AuthorityStep::Forget => (Some(AuthorityStage::Used), AuthorityStage::Alone),
+            CaRotationStep::Make => (None, CaRotationStage::Known),
+            CaRotationStep::Trust => (None, CaRotationStage::Trusted),
+            CaRotationStep::Use => (Some(CaRotationStage::Trusted), CaRotationStage::Used),
+            CaRotationStep::Forget => (Some(CaRotationStage::Used), CaRotationStage::Alone),
         };
         for (other, (set, stage)) in &self.stages {
             let reached = (*set == newest).then_some(*stage);
@@ -193,7 +188,7 @@ fn authorities_are_replaced_in_time_for_thirty_years() {
     let mut world = aging_world();
     let nodes = ["shop/cp/1", "shop/cp/2", "shop/cp/3", "shop/w/1"].map(ResourceId::new);
     world.stages = nodes
-        .map(|id| (id, (0, AuthorityStage::Alone)))
+        .map(|id| (id, (0, CaRotationStage::Alone)))
         .into_iter()
         .collect();
     let mut engine = service(&world);

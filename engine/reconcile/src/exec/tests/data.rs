@@ -2,9 +2,9 @@
 
 use super::world::{TestWorld, fine};
 use super::{executor, initialised, limits, plan, provider, step};
-use crate::copies::Disruption;
-use crate::copies::databases::tests::database;
-use crate::copies::tests::{cluster, worker};
+use crate::data_guard::Disruption;
+use crate::data_guard::databases::tests::database;
+use crate::data_guard::tests::{cluster, worker};
 use crate::exec::PlanSummary;
 use crate::plan::{DataEffect, Plan, Step, WaitCondition};
 use crate::seam::Notice;

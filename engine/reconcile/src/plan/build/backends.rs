@@ -86,12 +86,12 @@ impl PlanBuilder<'_> {
             if is_blind && installed.is_some_and(|installed| installed != fingerprint) {
                 let why =
                     "will be updated once the cluster is reachable and reports its API servers";
-                self.draft.hold(&proxy.id, why);
+                self.draft.block(&proxy.id, why);
                 continue;
             }
             let step = self.install_as((&with_spec(&proxy, &first), fingerprint), None);
             rerouting.updates.extend(self.if_update(step));
-            if first != last && !self.is_held(&machine) {
+            if first != last && !self.is_blocked(&machine) {
                 rerouting.second_lists.push(SecondList {
                     resource: with_spec(&proxy, &last),
                     first: step,
@@ -107,7 +107,7 @@ impl PlanBuilder<'_> {
     pub(super) fn load_balancers(&mut self, rerouting: &mut Rerouting) {
         let topology = Arc::clone(&self.desired.topology);
         for node in topology.with_role(Role::LoadBalancer) {
-            if !self.is_held(&node.id) {
+            if !self.is_blocked(&node.id) {
                 self.load_balancer(self.desired(&node.id.child("balancer")), rerouting);
             }
         }
@@ -144,7 +144,7 @@ impl PlanBuilder<'_> {
                         "will be updated once a backend of {} is healthy",
                         forward.role
                     );
-                    return self.draft.hold(&desired.id, why);
+                    return self.draft.block(&desired.id, why);
                 }
                 needed.extend(joins);
             }

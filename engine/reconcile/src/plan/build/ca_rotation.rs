@@ -9,8 +9,8 @@
 use super::PlanBuilder;
 use crate::plan::condition::MachineCondition;
 use quorate_manifest::manifest::Role;
-use quorate_model::call::{AuthorityReport, AuthorityStage, CertificateAge};
-use quorate_model::resource::{AuthorityStep, Kind, ResourceId};
+use quorate_model::call::{CaReport, CaRotationStage, CertificateAge};
+use quorate_model::resource::{CaRotationStep, Kind, ResourceId};
 use quorate_model::topology::Node;
 use std::cmp::Ordering;
 use std::sync::Arc;
@@ -21,33 +21,33 @@ const ENDED: &str = "the CAs have expired, and with them all certificates of the
 
 impl PlanBuilder<'_> {
     /// Takes the next step towards new certificate authorities, when nothing else is to be done.
-    pub(super) fn replace_authorities(&mut self) {
+    pub(super) fn rotate_cas(&mut self) {
         let topology = Arc::clone(&self.desired.topology);
         let nodes = topology.nodes.iter();
         let nodes = nodes.filter(|node| is_control_plane(node) || node.has_role(Role::Worker));
         let nodes: Vec<_> = nodes.collect();
-        let Some(known) = self.known_authorities(&nodes) else {
+        let Some(known) = self.known_cas(&nodes) else {
             return;
         };
         let id = topology.id("certificate-authorities");
         let step = match (known.next_step(), known.age) {
             (Some(step), _) => step,
             (None, CertificateAge::Fresh) => return,
-            (None, CertificateAge::Due) => AuthorityStep::Make,
-            (None, CertificateAge::Expired) => return self.draft.hold(&id, ENDED),
+            (None, CertificateAge::Due) => CaRotationStep::Make,
+            (None, CertificateAge::Expired) => return self.draft.block(&id, ENDED),
         };
         if self.cluster().is_none() || !self.draft.is_empty() {
             return;
         }
-        match self.authority_obstacle(&nodes) {
-            None => self.take_authority_step(&known, step),
-            Some(why) if step == AuthorityStep::Make => self.draft.postpone(id, why),
-            Some(why) => self.draft.hold(&id, why),
+        match self.ca_rotation_obstacle(&nodes) {
+            None => self.take_ca_rotation_step(&known, step),
+            Some(why) if step == CaRotationStep::Make => self.draft.postpone(id, why),
+            Some(why) => self.draft.block(&id, why),
         }
     }
 
     /// What the nodes that answer do with the newest authorities. None: no control plane reports any.
-    fn known_authorities<'a>(&self, nodes: &[&'a Node]) -> Option<KnownAuthorities<'a>> {
+    fn known_cas<'a>(&self, nodes: &[&'a Node]) -> Option<KnownCas<'a>> {
         let reports = nodes.iter();
         let reports = reports.filter_map(|node| Some((*node, self.authorities(&node.id)?)));
         let reports: Vec<_> = reports.collect();
@@ -55,13 +55,13 @@ impl PlanBuilder<'_> {
         let of_control_planes = of_control_planes.map(|(_, report)| report);
         let issued_s = of_control_planes.clone().map(|report| report.issued_s);
         let issued_s = issued_s.max()?;
-        let stage = |report: AuthorityReport| match report.issued_s.cmp(&issued_s) {
+        let stage = |report: CaReport| match report.issued_s.cmp(&issued_s) {
             Ordering::Less => None,
             Ordering::Equal => Some(report.stage),
             // A worker has joined through the only control plane that had newer ones, and that is lost.
-            Ordering::Greater => Some(AuthorityStage::Alone),
+            Ordering::Greater => Some(CaRotationStage::Alone),
         };
-        Some(KnownAuthorities {
+        Some(KnownCas {
             issued_s,
             age: of_control_planes.map(|report| report.age).max()?,
             stages: reports
@@ -71,7 +71,7 @@ impl PlanBuilder<'_> {
         })
     }
 
-    fn authorities(&self, machine: &ResourceId) -> Option<AuthorityReport> {
+    fn authorities(&self, machine: &ResourceId) -> Option<CaReport> {
         self.observed
             .machines
             .get(machine)?
@@ -80,7 +80,7 @@ impl PlanBuilder<'_> {
             .authorities
     }
 
-    fn why_new_ones(&self, known: &KnownAuthorities<'_>) -> String {
+    fn why_new_ones(&self, known: &KnownCas<'_>) -> String {
         let kubernetes = self.desired.topology.manifest.spec.kubernetes.as_ref();
         let wanted = kubernetes.and_then(|kubernetes| kubernetes.ca_issued_after);
         let why = match wanted.filter(|date| date.0 > known.issued_s) {
@@ -91,7 +91,7 @@ impl PlanBuilder<'_> {
     }
 
     /// Why no node can take a step now: all of them have to, or some would no longer trust each other.
-    fn authority_obstacle(&self, nodes: &[&Node]) -> Option<String> {
+    fn ca_rotation_obstacle(&self, nodes: &[&Node]) -> Option<String> {
         let works = |id: &ResourceId| {
             let is_ready = self.index.node(id).is_some_and(|node| node.ready);
             *self.condition(id) == MachineCondition::Fine
@@ -112,23 +112,23 @@ impl PlanBuilder<'_> {
 
     /// Lets all nodes take a step that have not: control planes one after the other, then workers. A
     /// member of etcd reads the authorities that it trusts only when it starts.
-    fn take_authority_step(&mut self, known: &KnownAuthorities<'_>, mut step: AuthorityStep) {
+    fn take_ca_rotation_step(&mut self, known: &KnownCas<'_>, mut step: CaRotationStep) {
         let behind = known.behind(step);
         let (control_planes, workers): (Vec<_>, Vec<_>) =
             behind.into_iter().partition(|node| is_control_plane(node));
         let mut last = None;
-        if let (AuthorityStep::Make, Some(first)) = (step, control_planes.first()) {
+        if let (CaRotationStep::Make, Some(first)) = (step, control_planes.first()) {
             let (target, why) = ((&first.id, Kind::ControlPlane), self.why_new_ones(known));
-            last = Some(self.draft.authority_step(target, step, &why));
-            step = AuthorityStep::Trust;
+            last = Some(self.draft.ca_rotation_step(target, step, &why));
+            step = CaRotationStep::Trust;
         }
         for node in control_planes {
             let target = (&node.id, Kind::ControlPlane);
-            let update = self.draft.authority_step(target, step, reason(step));
+            let update = self.draft.ca_rotation_step(target, step, reason(step));
             if let Some(last) = last {
                 self.draft.after(update, last);
             }
-            if step != AuthorityStep::Use {
+            if step != CaRotationStep::Use {
                 self.restart_member(&node.id, update, last);
             }
             last = Some(update);
@@ -137,7 +137,7 @@ impl PlanBuilder<'_> {
         for (at, node) in workers.into_iter().enumerate() {
             let update = self
                 .draft
-                .authority_step((&node.id, Kind::Worker), step, reason(step));
+                .ca_rotation_step((&node.id, Kind::Worker), step, reason(step));
             if let Some(last) = last {
                 self.draft.after(update, last);
             }
@@ -149,37 +149,37 @@ impl PlanBuilder<'_> {
 }
 
 /// What nodes do with the newest authorities.
-struct KnownAuthorities<'a> {
+struct KnownCas<'a> {
     /// When these were issued.
     issued_s: u64,
     age: CertificateAge,
     /// The stage of each node. None: it does not have them.
-    stages: Vec<(&'a Node, Option<AuthorityStage>)>,
+    stages: Vec<(&'a Node, Option<CaRotationStage>)>,
 }
 
-impl<'a> KnownAuthorities<'a> {
+impl<'a> KnownCas<'a> {
     /// The step that comes next. None: all nodes trust the newest ones alone.
-    fn next_step(&self) -> Option<AuthorityStep> {
+    fn next_step(&self) -> Option<CaRotationStep> {
         let stages = self.stages.iter();
         let mut of_control_planes = stages.clone().filter(|(node, _)| is_control_plane(node));
         // Then a worker that is not has joined while they forgot the old ones.
-        let last = of_control_planes.all(|(_, stage)| *stage == Some(AuthorityStage::Alone));
+        let last = of_control_planes.all(|(_, stage)| *stage == Some(CaRotationStage::Alone));
         match stages.map(|(_, stage)| *stage).min()? {
-            Some(AuthorityStage::Alone) => None,
-            _ if last => Some(AuthorityStep::Forget),
-            None | Some(AuthorityStage::Known) => Some(AuthorityStep::Trust),
-            Some(AuthorityStage::Trusted) => Some(AuthorityStep::Use),
-            Some(AuthorityStage::Used) => Some(AuthorityStep::Forget),
+            Some(CaRotationStage::Alone) => None,
+            _ if last => Some(CaRotationStep::Forget),
+            None | Some(CaRotationStage::Known) => Some(CaRotationStep::Trust),
+            Some(CaRotationStage::Trusted) => Some(CaRotationStep::Use),
+            Some(CaRotationStage::Used) => Some(CaRotationStep::Forget),
         }
     }
 
     /// The nodes that have not taken a step.
-    fn behind(&self, step: AuthorityStep) -> Vec<&'a Node> {
-        let is_behind = |stage: Option<AuthorityStage>| match step {
-            AuthorityStep::Make => true,
-            AuthorityStep::Trust => stage < Some(AuthorityStage::Trusted),
-            AuthorityStep::Use => stage < Some(AuthorityStage::Used),
-            AuthorityStep::Forget => stage < Some(AuthorityStage::Alone),
+    fn behind(&self, step: CaRotationStep) -> Vec<&'a Node> {
+        let is_behind = |stage: Option<CaRotationStage>| match step {
+            CaRotationStep::Make => true,
+            CaRotationStep::Trust => stage < Some(CaRotationStage::Trusted),
+            CaRotationStep::Use => stage < Some(CaRotationStage::Used),
+            CaRotationStep::Forget => stage < Some(CaRotationStage::Alone),
         };
         let behind = self.stages.iter().filter(|(_, stage)| is_behind(*stage));
         behind.map(|(node, _)| *node).collect()
@@ -190,13 +190,13 @@ fn is_control_plane(node: &Node) -> bool {
     node.has_role(Role::ControlPlane)
 }
 
-fn reason(step: AuthorityStep) -> &'static str {
+fn reason(step: CaRotationStep) -> &'static str {
     match step {
-        AuthorityStep::Make | AuthorityStep::Trust => {
+        CaRotationStep::Make | CaRotationStep::Trust => {
             "CA rotation: trust the new CAs in addition to the old ones"
         }
-        AuthorityStep::Use => "CA rotation: get certificates from the new CAs",
-        AuthorityStep::Forget => "CA rotation: stop trusting the old CAs",
+        CaRotationStep::Use => "CA rotation: get certificates from the new CAs",
+        CaRotationStep::Forget => "CA rotation: stop trusting the old CAs",
     }
 }
 

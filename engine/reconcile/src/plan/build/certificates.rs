@@ -29,7 +29,7 @@ impl PlanBuilder<'_> {
                 CertificateAge::Due if self.cluster().is_none() => {
                     let why = "the certificates will be renewed once the cluster is reachable, or when \
                          they have expired";
-                    self.draft.hold(&node.id.certificates(), why);
+                    self.draft.block(&node.id.certificates(), why);
                     continue;
                 }
                 CertificateAge::Due => "less than a third of the certificates' lifetime is left",

@@ -48,7 +48,7 @@ impl PlanBuilder<'_> {
             }
         } else if joins.is_empty() {
             if let Some(cause) = unusable {
-                self.draft.hold(
+                self.draft.block(
                     &id,
                     format!("the storage cannot provision a volume: {cause}"),
                 );

@@ -1,10 +1,10 @@
 //! Machines with copies of data: they take turns, their copies move before they go, and the storage
 //! forgets them afterwards.
 //!
-//! Whether a step may take a copy away is decided by `crate::copies`.
+//! Whether a step may take a copy away is decided by `crate::data_guard`.
 
 use super::PlanBuilder;
-use crate::copies::{Copies, Disruption};
+use crate::data_guard::{DataGuard, Disruption};
 use crate::plan::WaitCondition;
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::StepRef;
@@ -16,9 +16,9 @@ use std::collections::BTreeMap;
 /// What the rules for data share.
 pub(super) struct DataPlan<'a> {
     /// The copies as observed; none if the cluster did not answer.
-    pub(super) copies: Option<Copies<'a>>,
+    pub(super) copies: Option<DataGuard<'a>>,
     /// The same after the removals of this plan.
-    after_removals: Option<Copies<'a>>,
+    after_removals: Option<DataGuard<'a>>,
     /// Machines that are no longer desired and stay for their data, with the reason.
     kept: BTreeMap<ResourceId, String>,
     /// The step with which the last machine with copies is back at work, or gone.
@@ -26,7 +26,7 @@ pub(super) struct DataPlan<'a> {
 }
 
 impl<'a> DataPlan<'a> {
-    pub(super) fn new(copies: Option<Copies<'a>>) -> Self {
+    pub(super) fn new(copies: Option<DataGuard<'a>>) -> Self {
         Self {
             after_removals: copies.clone(),
             copies,
@@ -49,7 +49,7 @@ impl<'a> DataPlan<'a> {
 impl PlanBuilder<'_> {
     /// Whether the manifest lets a machine go with all that is on it.
     pub(super) fn is_given_up(&self, machine: &ResourceId) -> bool {
-        Copies::is_given_up(machine, &self.desired.topology.manifest.spec.volumes)
+        DataGuard::is_given_up(machine, &self.desired.topology.manifest.spec.volumes)
     }
 
     /// Why a machine may not be drained for an upgrade, which comes before all removals.
@@ -64,7 +64,11 @@ impl PlanBuilder<'_> {
     }
 
     /// A rebuild is no reason: the step waits for it.
-    fn reason_not_to_interrupt(&self, copies: &Copies<'_>, machine: &ResourceId) -> Option<String> {
+    fn reason_not_to_interrupt(
+        &self,
+        copies: &DataGuard<'_>,
+        machine: &ResourceId,
+    ) -> Option<String> {
         let consent = &self.desired.topology.manifest.spec.volumes;
         let refusal = copies.allow(machine, Disruption::Interrupt, consent).err();
         let refusal = refusal.filter(|refusal| !refusal.passes())?;
@@ -72,7 +76,7 @@ impl PlanBuilder<'_> {
     }
 
     /// Finds the machines that cannot leave without harm to data, in the order in which they would.
-    pub(super) fn find_needed_copies(&mut self) {
+    pub(super) fn find_needed_replicas(&mut self) {
         let Some(mut copies) = self.data.copies.clone() else {
             return;
         };
@@ -185,7 +189,7 @@ impl PlanBuilder<'_> {
             } else if copies.data().unread.is_none() && self.has_left(machine) {
                 if let Err(refusal) = copies.allow(machine, Disruption::Forget, consent) {
                     let why = format!("its machine is gone: {}", refusal.with_way_out(machine));
-                    self.draft.hold(&id, why);
+                    self.draft.block(&id, why);
                     continue;
                 }
                 let deleted = self.delete_node(machine, "its machine no longer exists");

@@ -1,10 +1,10 @@
 //! Databases on local volumes: the primary is switched away before a machine is interrupted, and the replicas on a
 //! machine that leaves are replaced one at a time.
 //!
-//! Whether a step may do that now is decided by `crate::copies`.
+//! Whether a step may do that now is decided by `crate::data_guard`.
 
 use super::PlanBuilder;
-use crate::copies::{Copies, CopyRefusal, Disruption};
+use crate::data_guard::{DataGuard, DataRefusal, Disruption};
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::StepRef;
 use crate::plan::durations::copy_duration;
@@ -36,7 +36,7 @@ impl PlanBuilder<'_> {
     /// Why the replicas on a machine that leaves cannot move in this plan.
     pub(super) fn reason_not_to_move(
         &self,
-        copies: &Copies<'_>,
+        copies: &DataGuard<'_>,
         machine: &ResourceId,
     ) -> Option<String> {
         let mut awaited = copies.awaited_machines(machine);
@@ -47,7 +47,7 @@ impl PlanBuilder<'_> {
         let refusal = copies.allow(machine, Disruption::Retire, consent).err()?;
         let lacks_node = matches!(
             refusal,
-            CopyRefusal::Database(_, DatabaseRefusal::NoSuccessor(_))
+            DataRefusal::Database(_, DatabaseRefusal::NoSuccessor(_))
         );
         let lasts = !refusal.passes() || (lacks_node && !self.room_may_come(copies));
         lasts.then(|| refusal.with_way_out(machine))
@@ -62,10 +62,10 @@ impl PlanBuilder<'_> {
     }
 
     /// Whether a desired worker is about to take pods, or a replica that is on its way may change where the others fit.
-    fn room_may_come(&self, copies: &Copies<'_>) -> bool {
+    fn room_may_come(&self, copies: &DataGuard<'_>) -> bool {
         let arrives = |id: &ResourceId| {
             let node = self.index.node(id);
-            !self.condition(id).is_held() && node.is_none_or(|it| !it.ready || it.drained)
+            !self.condition(id).is_blocked() && node.is_none_or(|it| !it.ready || it.drained)
         };
         let mut workers = self.desired.topology.with_role(Role::Worker);
         let mut replicas = copies.data().databases.iter().flat_map(|it| &it.replicas);
@@ -96,7 +96,7 @@ impl PlanBuilder<'_> {
     /// Gives up replicas after a switchover, if one is needed. Returns the first step and the last.
     fn retire(
         &mut self,
-        copies: &Copies<'_>,
+        copies: &DataGuard<'_>,
         machine: &ResourceId,
         why: &str,
     ) -> (StepRef, StepRef) {
@@ -128,7 +128,7 @@ impl PlanBuilder<'_> {
             match refusal.filter(|refusal| !refusal.passes()) {
                 Some(refusal) => {
                     let why = format!("its database replica is partly removed: {refusal}");
-                    self.draft.hold(&machine.child("replicas"), why);
+                    self.draft.block(&machine.child("replicas"), why);
                 }
                 None => {
                     let why = "an earlier plan started to remove its database replica";
@@ -181,7 +181,7 @@ impl PlanBuilder<'_> {
     }
 }
 
-fn database_names(copies: &Copies<'_>, machine: &ResourceId) -> String {
+fn database_names(copies: &DataGuard<'_>, machine: &ResourceId) -> String {
     let names = copies.databases_on(machine).map(|it| it.name.clone());
     quorate_manifest::text::list_names(&names.collect())
 }

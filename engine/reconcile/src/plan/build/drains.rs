@@ -32,7 +32,7 @@ impl PlanBuilder<'_> {
                 && !matches!(condition, MachineCondition::Lost(_))
                 && !self.observed.is_off(id);
             let joins =
-                !condition.is_held() && self.installed(condition, id, Kind::Worker).is_none();
+                !condition.is_blocked() && self.installed(condition, id, Kind::Worker).is_none();
             self.turns.desired += 1;
             self.turns
                 .joining

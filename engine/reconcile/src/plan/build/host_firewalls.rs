@@ -1,7 +1,7 @@
 //! What packet filters close, in the words of a plan.
 
 use super::PlanBuilder;
-use quorate_model::resource::{MachineAccess, PacketFilter, ResourceId, ResourceSpec};
+use quorate_model::resource::{HostFirewall, MachineAccess, ResourceId, ResourceSpec};
 
 impl PlanBuilder<'_> {
     /// What the filter of a machine closes that may have been open: on a machine of a release without
@@ -16,7 +16,7 @@ impl PlanBuilder<'_> {
         let node = self.desired.topology.node(machine);
         let own = node.is_some_and(|node| node.existing.is_some());
         match &access.filter {
-            PacketFilter::Closed if own || unfiltered => {
+            HostFirewall::Closed if own || unfiltered => {
                 let open = open_ports(access).join(", ");
                 let pods = match access.metadata {
                     true => "",
@@ -26,7 +26,7 @@ impl PlanBuilder<'_> {
                     "the host firewall will allow inbound traffic only for {open}{pods}"
                 ))
             }
-            PacketFilter::Only(ports) if unfiltered && !ports.is_empty() => {
+            HostFirewall::Only(ports) if unfiltered && !ports.is_empty() => {
                 let names = ports
                     .iter()
                     .map(|one| format!("{} ({})", one.of, one.ports));
@@ -38,10 +38,10 @@ impl PlanBuilder<'_> {
                     "the new host firewall closes {names} to the outside"
                 ))
             }
-            PacketFilter::Closed
-            | PacketFilter::Only(_)
-            | PacketFilter::Off
-            | PacketFilter::Later => None,
+            HostFirewall::Closed
+            | HostFirewall::Only(_)
+            | HostFirewall::Off
+            | HostFirewall::Later => None,
         }
     }
 }

@@ -4,7 +4,7 @@
 //! maintains one machine at most, so each begins after a new observation.
 
 use super::PlanBuilder;
-use crate::copies::Disruption;
+use crate::data_guard::Disruption;
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::{Milestone, StepRef};
 use crate::quorum::{FailureTolerance, MemberChange};

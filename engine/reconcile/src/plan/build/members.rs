@@ -71,7 +71,7 @@ impl<'a> PlanBuilder<'a> {
         let machine = &member.machine;
         let is_gone = self.observed.is_off(machine) && !self.index.is_listed(machine);
         let is_dead = is_gone || self.observed.history.lost.contains(machine);
-        let voters = self.living_members().filter(|it| !it.learner).count();
+        let voters = self.remaining_members().filter(|it| !it.learner).count();
         self.observed.answers(machine) || (!is_dead && voters % 2 == 1)
     }
 
@@ -107,7 +107,7 @@ impl<'a> PlanBuilder<'a> {
                 {
                     why = format!("{why}: {}", error.detail);
                 }
-                self.draft.hold(&id, why);
+                self.draft.block(&id, why);
             }
             return None;
         }
@@ -172,17 +172,17 @@ impl<'a> PlanBuilder<'a> {
                 member_of(&node.id).filter(|_| self.draft.step_reaching(&removed).is_none());
             let initialises =
                 init.is_some_and(|init| self.draft.get(init).resource.machine() == node.id);
-            if self.is_held(&node.id) || initialises {
+            if self.is_blocked(&node.id) || initialises {
                 continue;
             }
             if let (Some(stuck), None) = (stuck, member) {
                 let why = format!("{} is an etcd learner and is unreachable", stuck.machine);
-                self.draft.hold(&node.id.child("etcd"), why);
+                self.draft.block(&node.id.child("etcd"), why);
                 continue;
             }
             let has_joined = member.is_some_and(|member| member.started && !member.learner);
             if !has_joined && !self.has_quorum() {
-                self.draft.hold(&node.id.child("etcd"), NO_QUORUM);
+                self.draft.block(&node.id.child("etcd"), NO_QUORUM);
                 continue;
             }
             self.control_plane(&node.id, member, init, &mut steps);
@@ -193,11 +193,11 @@ impl<'a> PlanBuilder<'a> {
     /// A learner whose machine is left alone. No other member can join beside it.
     pub(super) fn stuck_learner(&self) -> Option<&'a MemberView> {
         let mut members = self.cluster()?.members.iter();
-        members.find(|member| member.learner && self.is_held(&member.machine))
+        members.find(|member| member.learner && self.is_blocked(&member.machine))
     }
 
-    pub(super) fn is_held(&self, machine: &ResourceId) -> bool {
-        self.condition(machine).is_held()
+    pub(super) fn is_blocked(&self, machine: &ResourceId) -> bool {
+        self.condition(machine).is_blocked()
     }
 
     /// Updates one control plane, or lets it join: as a learner, then as a voter, then with its API
@@ -218,7 +218,7 @@ impl<'a> PlanBuilder<'a> {
         let voter = member.is_some_and(|member| !member.learner);
         if member.is_some_and(|member| self.has_lost_its_data(member)) {
             // With an API server it would look like a control plane whose member may return.
-            return self.draft.hold(
+            return self.draft.block(
                 &id,
                 "its machine was replaced, and its old etcd member cannot be removed yet",
             );
@@ -232,7 +232,7 @@ impl<'a> PlanBuilder<'a> {
             let is_ready = self.index.node(machine).is_some_and(|node| node.ready);
             let taint = self.reason_not_to_taint(machine).filter(|_| is_ready);
             if let Some(refusal) = self.version_refusal.clone().or(taint) {
-                return self.draft.hold(&id, refusal);
+                return self.draft.block(&id, refusal);
             }
             self.make_way_for(&id);
             let add = self.draft.step(Verb::AddLearner, resource, "absent");

@@ -31,7 +31,7 @@ impl PlanBuilder<'_> {
         };
         for node in &topology.nodes {
             let condition = self.condition(&node.id);
-            if condition.is_held() {
+            if condition.is_blocked() {
                 continue;
             }
             let installed = self.installed(condition, &node.id, Kind::Links);

@@ -25,7 +25,7 @@ impl PlanBuilder<'_> {
         match self.index.provider_view(&resource.provider, &resource.id) {
             ProviderView::Unreachable(error) => {
                 let reason = unreachable_provider(&resource.provider, error);
-                self.draft.hold(&resource.id, reason);
+                self.draft.block(&resource.id, reason);
             }
             ProviderView::Absent => {
                 self.draft.step(Verb::Create, resource, "absent");
@@ -37,7 +37,7 @@ impl PlanBuilder<'_> {
     fn existing_network(&mut self, resource: &Arc<Resource>, listed: &ProviderResource) {
         let reason = self.other_range(resource, listed);
         if let Some(reason) = reason.or_else(|| self.locks_out(resource, listed)) {
-            self.draft.hold(&resource.id, reason);
+            self.draft.block(&resource.id, reason);
             return;
         }
         let drift = drift(&resource.spec, listed);
@@ -74,7 +74,7 @@ impl PlanBuilder<'_> {
         for (provider, resource) in &unused {
             if let Some(machine) = self.machine_that_stays(provider) {
                 let why = format!("is kept while {machine} may use it");
-                self.draft.hold(&resource.id, why);
+                self.draft.block(&resource.id, why);
                 continue;
             }
             let target = (&resource.id, resource.kind, provider.as_str());

@@ -1,7 +1,7 @@
 //! Machines, and what is installed on them: operating system, mesh, and the kubelet of workers.
 
 use super::PlanBuilder;
-use crate::copies::Disruption;
+use crate::data_guard::Disruption;
 use crate::plan::WaitCondition;
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::{Milestone, StepRef};
@@ -53,7 +53,7 @@ impl PlanBuilder<'_> {
     /// Switches a stopped machine on, and waits until it runs.
     pub(super) fn start_machine(&mut self, machine: &ResourceId, provider: &str, why: &str) {
         if let Some(refusal) = self.observed.history.refused_starts.get(machine) {
-            return self.draft.hold(machine, format!("{why}; {refusal}"));
+            return self.draft.block(machine, format!("{why}; {refusal}"));
         }
         let mut step = |verb, why| match self.desired.get(machine) {
             Some(resource) => self.draft.step(verb, resource, why),
@@ -172,14 +172,14 @@ impl PlanBuilder<'_> {
             spec => matches!(spec.kind(), Kind::ControlPlane | Kind::Worker),
         };
         let installed = match self.condition(&id.machine()) {
-            condition if condition.is_held() => return None,
+            condition if condition.is_blocked() => return None,
             condition => self.installed(condition, &id.machine(), resource.spec.kind()),
         };
         if let Some(refusal) = self.version_refusal.clone()
             && kubernetes
             && installed != Some(wanted)
         {
-            self.draft.hold(id, refusal);
+            self.draft.block(id, refusal);
             return None;
         }
         let (verb, why) = match installed {
@@ -258,13 +258,13 @@ impl PlanBuilder<'_> {
         let mut steps = Vec::new();
         for node in topology.with_role(Role::Worker) {
             if !self.cluster_usable(init) {
-                self.hold_worker(&node.id);
+                self.block_worker(&node.id);
                 continue;
             }
             let id = node.id.child("worker");
             let refusal = self.reason_not_to_taint(&node.id);
             if let Some(why) = refusal.or_else(|| self.reason_not_to_upgrade(&id)) {
-                self.draft.hold(&id, why);
+                self.draft.block(&id, why);
                 continue;
             }
             let Some(step) = self.install(&id, None) else {
@@ -285,10 +285,10 @@ impl PlanBuilder<'_> {
     }
 
     /// Says why a worker is left alone while the cluster does not answer.
-    fn hold_worker(&mut self, machine: &ResourceId) {
+    fn block_worker(&mut self, machine: &ResourceId) {
         let id = machine.child("worker");
         let condition = self.condition(machine);
-        if condition.is_held() {
+        if condition.is_blocked() {
             return;
         }
         let why = match self.installed(condition, machine, Kind::Worker) {
@@ -296,6 +296,6 @@ impl PlanBuilder<'_> {
             Some(_) => "the node has joined, and will be updated once the cluster is reachable",
             None => "the cluster is unreachable, so the node cannot join",
         };
-        self.draft.hold(&id, why);
+        self.draft.block(&id, why);
     }
 }

@@ -58,13 +58,13 @@ impl PlanBuilder<'_> {
         match self.index.provider_view(&resource.provider, &resource.id) {
             ProviderView::Unreachable(error) => {
                 let reason = unreachable_provider(&resource.provider, error);
-                self.draft.hold(&resource.id, reason);
+                self.draft.block(&resource.id, reason);
                 None
             }
             ProviderView::Absent => Some(Verb::Create),
             ProviderView::Listed(listed) => {
                 if let Some(reason) = other_zone(&resource.spec, listed) {
-                    self.draft.hold(&resource.id, reason);
+                    self.draft.block(&resource.id, reason);
                     return None;
                 }
                 self.is_outdated(resource, machines, listed)
@@ -122,11 +122,11 @@ impl PlanBuilder<'_> {
         for (provider, old) in self.old_records() {
             if uncertain {
                 let why = "is kept until all DNS providers are reachable";
-                self.draft.hold(&old.id, why);
+                self.draft.block(&old.id, why);
                 continue;
             }
             if let Some(why) = self.still_asked(&provider, &old) {
-                self.draft.hold(&old.id, why);
+                self.draft.block(&old.id, why);
                 continue;
             }
             let mut before = None;

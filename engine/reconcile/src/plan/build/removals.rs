@@ -2,7 +2,7 @@
 //! the machine goes last.
 
 use super::PlanBuilder;
-use crate::copies::Disruption;
+use crate::data_guard::Disruption;
 use crate::plan::draft::{Milestone, StepEdge, StepRef};
 use quorate_manifest::time::Span;
 use quorate_model::call::{MachineState, Verb};
@@ -48,9 +48,9 @@ impl PlanBuilder<'_> {
         };
         for (how, machine) in self.leaving_machines() {
             if let Some(why) = self.reason_to_keep(&how, &machine) {
-                self.draft.hold(&machine, why);
+                self.draft.block(&machine, why);
             } else if let Some(why) = self.data.reason_to_keep(&machine) {
-                self.draft.hold(&machine, why);
+                self.draft.block(&machine, why);
                 self.start_if_stopped(&how, &machine);
             } else {
                 self.remove_machine(&how, &machine, &mut earlier);

@@ -102,7 +102,7 @@ impl PlanBuilder<'_> {
     pub(super) fn lacks_successor(&self, machine: &ResourceId) -> bool {
         self.successors.get(machine).is_some_and(|new| {
             let worker = self.desired.get(&new.child("worker")).is_some();
-            self.is_held(new) || (worker && self.version_refusal.is_some())
+            self.is_blocked(new) || (worker && self.version_refusal.is_some())
         })
     }
 

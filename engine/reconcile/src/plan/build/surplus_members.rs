@@ -11,7 +11,7 @@ use quorate_model::resource::{Kind, ResourceId};
 
 impl<'a> PlanBuilder<'a> {
     /// Members that this plan does not remove as dead.
-    pub(super) fn living_members(&self) -> impl Iterator<Item = &'a MemberView> {
+    pub(super) fn remaining_members(&self) -> impl Iterator<Item = &'a MemberView> {
         let members = self.cluster().map_or(&[][..], |view| &view.members);
         members.iter().filter(|member| {
             let removed = Milestone::MemberRemoved(member.machine.clone());
@@ -23,7 +23,7 @@ impl<'a> PlanBuilder<'a> {
     pub(super) fn surplus_members(&self) -> Vec<&'a MemberView> {
         let is_surplus =
             |member: &&MemberView| self.desired.get(&member.machine.child("etcd")).is_none();
-        let mut surplus: Vec<_> = self.living_members().filter(is_surplus).collect();
+        let mut surplus: Vec<_> = self.remaining_members().filter(is_surplus).collect();
         surplus.sort_by_key(|member| member.healthy);
         surplus
     }
@@ -32,7 +32,7 @@ impl<'a> PlanBuilder<'a> {
     fn missing_members(&self, voters: &[&MemberView]) -> usize {
         let adds = self.stuck_learner().is_none() && self.version_refusal.is_none();
         let is_learner = |id: &ResourceId| {
-            self.living_members()
+            self.remaining_members()
                 .any(|it| it.learner && it.machine == *id)
         };
         let desired = self
@@ -41,7 +41,7 @@ impl<'a> PlanBuilder<'a> {
             .with_role(Role::ControlPlane)
             .map(|node| &node.id);
         let new = desired.filter(|id| voters.iter().all(|voter| voter.machine != **id));
-        new.filter(|id| self.is_held(id) || !(adds || is_learner(id)))
+        new.filter(|id| self.is_blocked(id) || !(adds || is_learner(id)))
             .count()
     }
 
@@ -50,7 +50,7 @@ impl<'a> PlanBuilder<'a> {
     /// while a voter is away.
     pub(super) fn find_needed_members(&mut self) {
         let voters: Vec<_> = self
-            .living_members()
+            .remaining_members()
             .filter(|member| !member.learner)
             .collect();
         let mut surplus = self.surplus_members();
@@ -97,7 +97,7 @@ impl<'a> PlanBuilder<'a> {
         let can_join = self.stuck_learner().is_none() && self.version_refusal.is_none();
         let will_serve = |id: &ResourceId| {
             let installed = self.installed(self.condition(id), id, Kind::ControlPlane);
-            self.serves_api(id) || (can_join && !self.is_held(id) && installed.is_none())
+            self.serves_api(id) || (can_join && !self.is_blocked(id) && installed.is_none())
         };
         let mut desired = self.desired.topology.with_role(Role::ControlPlane);
         if !desired.any(|node| will_serve(&node.id)) {
@@ -108,10 +108,12 @@ impl<'a> PlanBuilder<'a> {
             .nodes
             .iter()
             .filter(|it| it.ready && !it.control_plane);
-        let is_silent = |id| !self.observed.answers(id) && !self.observed.is_off(id);
+        let is_unreachable = |id| !self.observed.answers(id) && !self.observed.is_off(id);
         let why = "will be removed once every Ready worker node is reachable, so that its API proxy \
              gets the new API servers";
-        workers.any(|node| is_silent(&node.machine)).then_some(why)
+        workers
+            .any(|node| is_unreachable(&node.machine))
+            .then_some(why)
     }
 
     /// Whether a machine has an API server that works.
@@ -125,7 +127,7 @@ impl<'a> PlanBuilder<'a> {
 
     /// Removes surplus members once new ones have joined and traffic avoids them. Leadership moves away first.
     pub(super) fn remove_surplus_members(&mut self, joined: &[StepRef], rerouted: &[StepRef]) {
-        let keeps_api_server = self.living_members().any(|member| {
+        let keeps_api_server = self.remaining_members().any(|member| {
             let machine = &member.machine;
             let is_desired = self.desired.get(&machine.child("etcd")).is_some();
             (is_desired || self.needed_members.contains_key(machine)) && self.serves_api(machine)
@@ -133,11 +135,11 @@ impl<'a> PlanBuilder<'a> {
         for member in self.surplus_members() {
             let (machine, id) = (&member.machine, member.machine.child("etcd"));
             if !self.has_quorum() {
-                self.draft.hold(&id, NO_QUORUM);
+                self.draft.block(&id, NO_QUORUM);
                 continue;
             }
             if let Some(why) = self.needed_members.get(machine) {
-                self.draft.hold(&id, *why);
+                self.draft.block(&id, *why);
                 continue;
             }
             let target = (&id, Kind::EtcdMember, "");

@@ -6,7 +6,7 @@
 mod room;
 
 use super::PlanBuilder;
-use crate::copies::{Copies, describe_volume};
+use crate::data_guard::{DataGuard, describe_volume};
 use crate::plan::draft::StepRef;
 use quorate_manifest::manifest::Role;
 use quorate_manifest::text::list_names;
@@ -50,7 +50,7 @@ impl PlanBuilder<'_> {
         let joins_first = !control_planes.any(|node| due.contains_key(&node.id));
         let joining = self.joining_workers().iter().filter(|_| joins_first);
         let mut blocked = room::stranded_pods(view, topology, &due, joining);
-        let copies = Copies::of(cluster);
+        let copies = DataGuard::of(cluster);
         for node in &view.nodes {
             let Some((machine, taints)) =
                 node.machine.as_ref().and_then(|it| due.get_key_value(it))
@@ -111,7 +111,7 @@ impl TaintedPods<'_> {
 
     /// Unlike a drain, a taint ends the storage's pods on the node for good. Neither the copies there nor the
     /// volumes of the pods that stay would work afterwards.
-    fn storage_refusal(&self, copies: &Copies<'_>, machine: &ResourceId) -> Option<String> {
+    fn storage_refusal(&self, copies: &DataGuard<'_>, machine: &ResourceId) -> Option<String> {
         let data = copies.data();
         data.node(machine)?;
         let is_tied = |pod: &PodTemplate| {

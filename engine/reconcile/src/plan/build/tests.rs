@@ -20,7 +20,7 @@ mod data;
 mod databases;
 mod drains;
 mod explanations;
-mod filters;
+mod host_firewalls;
 mod random_data;
 mod repairs;
 mod settings;
@@ -141,8 +141,8 @@ fn pool_leaves_a_provider_whose_api_does_not_answer_under_new_names() {
     let mut observed = built(&old);
     let error = ApiError::new(ErrorClass::Retryable, "503");
     observed.providers.insert("a".to_owned(), Err(error));
-    for is_silent in [false, true] {
-        if is_silent {
+    for is_unreachable in [false, true] {
+        if is_unreachable {
             data::break_machine(&mut observed, "w/1", None);
         }
         let titles = titles(&planned(&new, &observed));

@@ -6,7 +6,7 @@
 
 use super::PlanBuilder;
 use super::members::ControlPlaneSteps;
-use crate::copies::Disruption;
+use crate::data_guard::Disruption;
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::{Milestone, StepEdge, StepRef};
 use crate::quorum::MemberChange;
@@ -79,19 +79,19 @@ impl PlanBuilder<'_> {
     fn update_component(&mut self, id: &ResourceId, steps: &mut ControlPlaneSteps) {
         if !self.all_members_healthy() {
             let why = "will be updated once every etcd member has joined and is healthy";
-            self.draft.hold(id, why);
+            self.draft.block(id, why);
             return;
         }
         let machine = id.machine();
         if let Some(why) = self.refused_settings(id) {
-            self.draft.hold(id, why);
+            self.draft.block(id, why);
             return;
         }
         if let Some(why) = self
             .reason_not_to_taint(&machine)
             .filter(|_| self.is_node(id))
         {
-            self.draft.hold(id, why);
+            self.draft.block(id, why);
             return;
         }
         let Some(step) = self.install(id, steps.last_update) else {
@@ -135,7 +135,7 @@ impl PlanBuilder<'_> {
         let installed = self.installed(self.condition(machine), machine, Kind::ControlPlane);
         let runs_pods = installed.is_some() && self.index.node(machine).is_some_and(|it| it.ready);
         if runs_pods && let Some(why) = self.reason_not_to_taint(machine) {
-            return self.draft.hold(&id, why);
+            return self.draft.block(&id, why);
         }
         let Some(step) = self.install(&id, last) else {
             return;
@@ -188,7 +188,7 @@ impl PlanBuilder<'_> {
 
     /// Leaves nodes alone that would have to be made with a version that is refused: nothing else can be installed
     /// on a machine without its packages.
-    pub(super) fn hold_new_nodes(&mut self) {
+    pub(super) fn block_new_nodes(&mut self) {
         let Some(refusal) = &self.version_refusal else {
             return;
         };
@@ -196,7 +196,7 @@ impl PlanBuilder<'_> {
             let condition = self.condition(&node.id);
             let is_node = node.has_role(Role::ControlPlane) || node.has_role(Role::Worker);
             if is_node
-                && !condition.is_held()
+                && !condition.is_blocked()
                 && self.installed(condition, &node.id, Kind::Host).is_none()
             {
                 let held = MachineCondition::Held(refusal.clone());
@@ -246,9 +246,9 @@ impl PlanBuilder<'_> {
     pub(super) fn await_version(&mut self, id: &ResourceId) {
         let settings = self.desired.topology.manifest.spec.kubernetes.as_ref();
         let has_surge = settings.is_some_and(|it| it.upgrade.max_surge > 0);
-        let is_upgraded = self.version_refusal.is_none() && !self.is_held(&id.machine());
+        let is_upgraded = self.version_refusal.is_none() && !self.is_blocked(&id.machine());
         if has_surge && is_upgraded && self.changes_version(id) {
-            self.draft.hold(
+            self.draft.block(
                 id,
                 "the node was upgraded, but does not report the new version yet",
             );

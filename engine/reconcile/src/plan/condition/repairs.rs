@@ -2,7 +2,7 @@
 //! few at a time.
 
 use super::MachineCondition;
-use crate::copies::{Copies, CopyRefusal, Disruption};
+use crate::data_guard::{DataGuard, DataRefusal, Disruption};
 use crate::plan::index::ObservationIndex;
 use quorate_manifest::manifest::{Role, StorageEngine};
 use quorate_model::call::MachineState;
@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 
 /// The prepared machines of a provider, or of the cluster.
 #[derive(Debug, Clone, Copy, Default)]
-struct Silence {
+struct Unreachability {
     machines: usize,
     /// Those that answer over ssh.
     answering: usize,
@@ -23,19 +23,19 @@ struct Silence {
 }
 
 /// Failures of so many machines that they have a common cause, which new machines would not remove.
-pub(super) struct Outages<'a> {
+pub(super) struct CommonCauses<'a> {
     at_providers: BTreeMap<&'a str, String>,
     elsewhere: Option<String>,
 }
 
-impl<'a> Outages<'a> {
+impl<'a> CommonCauses<'a> {
     pub(super) fn find(
         desired: &'a Desired,
         observed: &Observation,
         index: &ObservationIndex<'_>,
     ) -> Self {
         let limits = desired.topology.manifest.spec.repair;
-        let mut providers: BTreeMap<&str, Silence> = BTreeMap::new();
+        let mut providers: BTreeMap<&str, Unreachability> = BTreeMap::new();
         let nodes = desired.topology.nodes.iter();
         for node in nodes.filter(|node| observed.history.prepared.contains(&node.id)) {
             let count = providers.entry(&node.provider).or_default();
@@ -46,7 +46,7 @@ impl<'a> Outages<'a> {
                 count.silent += 1;
             }
         }
-        let too_many = |count: Silence, place: &str| {
+        let too_many = |count: Unreachability, place: &str| {
             let (silent, machines) = (count.silent, count.machines);
             limits.is_outage(silent, machines).then(|| {
                 format!(
@@ -58,7 +58,7 @@ impl<'a> Outages<'a> {
         };
         let mut at_providers = BTreeMap::new();
         // The outage of one provider must not stop repairs at the others, which carry its load.
-        let mut others = Silence::default();
+        let mut others = Unreachability::default();
         for (provider, count) in providers {
             let machines = count.machines;
             let outage = match count.answering {
@@ -106,12 +106,12 @@ fn should_run(desired: &Desired, node: &Node, index: &ObservationIndex<'_>) -> b
 }
 
 /// Why a lost machine is not deleted, or one that is gone not made again: its data may be needed.
-pub(super) fn reason_to_keep_copies(
+pub(super) fn reason_to_keep_replicas(
     desired: &Desired,
     node: &Node,
     observed: &Observation,
     index: &ObservationIndex<'_>,
-    copies: Option<&Copies<'_>>,
+    copies: Option<&DataGuard<'_>>,
 ) -> Option<String> {
     let spec = &desired.topology.manifest.spec;
     let consent = &spec.volumes;
@@ -128,7 +128,7 @@ pub(super) fn reason_to_keep_copies(
             return spec.storage.is_some().then(|| why.to_owned());
         }
         let may_have_data =
-            history.prepared.contains(&node.id) && !Copies::is_given_up(&node.id, consent);
+            history.prepared.contains(&node.id) && !DataGuard::is_given_up(&node.id, consent);
         let why = "the cluster is unreachable, and the node may have the last replica of a volume";
         return may_have_data.then(|| why.to_owned());
     };
@@ -139,7 +139,7 @@ pub(super) fn reason_to_keep_copies(
     match copies.allow(&node.id, disruption, consent) {
         Ok(_) => None,
         // Rook's operator may need the new machine before Ceph can be read again.
-        Err(CopyRefusal::Unread(_))
+        Err(DataRefusal::Unread(_))
             if !exists && copies.data().engine == Some(StorageEngine::RookCeph) =>
         {
             None
@@ -160,7 +160,7 @@ pub(super) fn limit_repairs(
     desired: &Desired,
     observed: &Observation,
     index: &ObservationIndex<'_>,
-    copies: Option<&Copies<'_>>,
+    copies: Option<&DataGuard<'_>>,
     conditions: &mut BTreeMap<ResourceId, MachineCondition>,
 ) {
     let most = desired.topology.manifest.spec.repair.max_concurrent as usize;

@@ -20,7 +20,7 @@ const INVARIANTS: [(Invariant, &str); 6] = [
         "one leader per term, no acknowledged write lost",
     ),
     (Invariant::Guard, "the quorum guard is never violated"),
-    (Invariant::Copies, "Quorate destroyed no last copy"),
+    (Invariant::DataGuard, "Quorate destroyed no last copy"),
     (
         Invariant::Owned,
         "no orphan and no duplicate at any provider",

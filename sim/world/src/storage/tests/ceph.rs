@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::ids::EndpointId;
-use CopyState::Good;
+use VolumeReplicaState::Good;
 
 fn ceph(replicas: u32, zones: &str) -> StorageFixture {
     fixture(StorageEngine::RookCeph, replicas, zones)

@@ -2,13 +2,13 @@
 
 use super::*;
 use crate::ids::EndpointId;
-use CopyState::{Good, Rebuilding, Unknown};
+use VolumeReplicaState::{Good, Rebuilding, Unknown};
 
 fn longhorn(replicas: u32, zones: &str) -> StorageFixture {
     fixture(StorageEngine::Longhorn, replicas, zones)
 }
 
-fn copies(fixture: &StorageFixture, state: CopyState) -> Vec<u16> {
+fn copies(fixture: &StorageFixture, state: VolumeReplicaState) -> Vec<u16> {
     fixture.copies(VolumeSystem::Longhorn, state)
 }
 

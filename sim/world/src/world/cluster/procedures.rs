@@ -10,7 +10,7 @@ use quorate_manifest::manifest::Role;
 use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass};
 use quorate_model::resource::{Kind, ResourceId};
-use quorate_node::{ClusterStep, NodeAnswer, NodeResult, NodeStep};
+use quorate_node::{ClusterStep, NodeResponse, NodeResult, NodeStep};
 use quorate_node_model::{ProcedureProgress, Request, Response, SimProcedure, Work};
 use std::sync::Arc;
 
@@ -159,10 +159,10 @@ impl SimCluster {
         }
         let call = Arc::clone(&self.calls.open[&number].call);
         let answer = match request {
-            Request::Step(ClusterStep::PinAuthorities(_) | ClusterStep::ForgetCredentials) => {
+            Request::Step(ClusterStep::PinCas(_) | ClusterStep::ForgetCredentials) => {
                 Ok(Response::Done)
             }
-            Request::NewestAuthorities => newest_authorities(env, &call),
+            Request::NewestAuthorities => newest_cas(env, &call),
             request => match self.ask_cluster(env, number, &call, request) {
                 Some(answer) => answer,
                 None => return,
@@ -188,7 +188,7 @@ impl SimCluster {
             unreachable!("it is a step")
         };
         if let NodeStep::Pause(span) = step {
-            let answer = Response::Node(NodeAnswer::default());
+            let answer = Response::Node(NodeResponse::default());
             return self.respond(env, number, span, Ok(answer));
         }
         let reached = endpoint.filter(|at| env.shared().orchestrator_reaches(*at));
@@ -205,7 +205,7 @@ impl SimCluster {
         &mut self,
         env: &mut impl ClusterEnv,
         number: u64,
-        answer: NodeResult<NodeAnswer>,
+        answer: NodeResult<NodeResponse>,
     ) {
         let state = self.calls.work.get(&number).map(|it| &it.state);
         let Some(&WorkState::OnNode(endpoint, writes)) = state else {
@@ -295,7 +295,7 @@ fn no_ssh(machine: &ResourceId) -> ApiError {
 }
 
 /// Every control plane has to answer.
-fn newest_authorities(env: &impl ClusterEnv, call: &Call) -> NodeResult<Response> {
+fn newest_cas(env: &impl ClusterEnv, call: &Call) -> NodeResult<Response> {
     let (world, mut found) = (env.world(), Vec::new());
     let machines = call.addresses.iter().map(|(machine, _)| machine);
     for machine in machines.filter(|it| world.has_role(it, Role::ControlPlane)) {
@@ -303,10 +303,7 @@ fn newest_authorities(env: &impl ClusterEnv, call: &Call) -> NodeResult<Response
         let endpoint = endpoint.filter(|at| world.shared.orchestrator_reaches(*at));
         let endpoint = endpoint.ok_or_else(|| no_ssh(machine))?;
         let known = world.shared.machine(endpoint).and_then(|it| it.authorities);
-        let files = world
-            .nodes
-            .get(endpoint)
-            .and_then(|it| it.newest_authorities());
+        let files = world.nodes.get(endpoint).and_then(|it| it.newest_cas());
         let Some((known, files)) = known.zip(files) else {
             let why = format!("{} is not a control plane node", label(machine));
             return Err(ApiError::new(ErrorClass::Busy, why));

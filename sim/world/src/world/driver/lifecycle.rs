@@ -47,7 +47,7 @@ impl SimDriver {
             let is_gone =
                 |id| seen.history.created.contains(id) && seen.listed().all(|(_, it)| it.id != *id);
             let mut machines = seen.machines.iter();
-            seen.silent_providers().next().is_none()
+            seen.unreachable_providers().next().is_none()
                 && machines.all(|(id, report)| report.is_ok() || is_gone(id))
         });
         is_complete

@@ -1,7 +1,7 @@
 //! Why the volume of a pod cannot be used.
 
 use crate::world::view::WorldView;
-use quorate_model::call::{CopyState, VolumeSystem, VolumeView};
+use quorate_model::call::{VolumeReplicaState, VolumeSystem, VolumeView};
 
 impl WorldView<'_> {
     /// What the storage lacks for a volume of this workload, if that is why it cannot be attached.
@@ -18,7 +18,9 @@ impl WorldView<'_> {
         };
         let good = |volume: &VolumeView| {
             let copies = volume.copies.iter();
-            copies.filter(|it| it.state == CopyState::Good).count() as u32
+            copies
+                .filter(|it| it.state == VolumeReplicaState::Good)
+                .count() as u32
         };
         let mut own = volumes.iter().filter(|it| it.claims.iter().any(is_own));
         let volume = own.rfind(|it| good(it) < it.needed.max(1))?;

@@ -9,7 +9,7 @@ use crate::world::SimWorld;
 use crate::world::events::WorldEvent;
 use crate::world::shared::processes::TRY_AGAIN;
 use crate::world::shared::{MachineRunState, label};
-use quorate_failover::AgentSettings;
+use quorate_failover::FailoverSettings;
 use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use quorate_node_model::SimNode;
 use std::net::Ipv4Addr;
@@ -85,7 +85,7 @@ impl SimWorld {
 
     /// The container runtime runs: the kubelet and its static pods start.
     pub(in crate::world) fn on_boot(&mut self, endpoint: EndpointId, boot: u32) {
-        let machine = self.shared.living_machine(endpoint);
+        let machine = self.shared.running_machine(endpoint);
         if machine.is_none_or(|machine| machine.boot != boot) {
             return;
         }
@@ -175,7 +175,7 @@ impl SimWorld {
                 duties,
             } => {
                 self.shared.machine_mut(endpoint).duties = duties.clone();
-                self.shared.machine_mut(endpoint).failover = Some(AgentSettings {
+                self.shared.machine_mut(endpoint).failover = Some(FailoverSettings {
                     address: *address,
                     witnesses: witnesses.clone(),
                     hubs: hubs.clone(),

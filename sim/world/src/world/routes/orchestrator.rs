@@ -11,7 +11,7 @@ use quorate_model::call::{AdapterId, ApiError, CallId, CallResult, ErrorClass, V
 use quorate_node::needs_procedures;
 use quorate_reconcile::contract::NoProgress;
 use quorate_reconcile::engine::{Mode, Safeguards};
-use quorate_reconcile::seam::{Effect, Event, Notice, WithheldFor};
+use quorate_reconcile::seam::{Effect, Event, Notice, WaitReason};
 use std::sync::Arc;
 
 impl SimWorld {
@@ -129,7 +129,7 @@ impl SimWorld {
         for effect in effects {
             match &effect {
                 Effect::Notify(Notice::Withheld { cause, .. }) => {
-                    is_other_state = *cause == WithheldFor::OtherState;
+                    is_other_state = *cause == WaitReason::OtherState;
                 }
                 Effect::Record(entry) if self.driver.keeps_next_entry() => {
                     self.observer().on_journal_entry(entry)

@@ -10,7 +10,7 @@ use crate::storage::SimStorage;
 use crate::world::SimWorld;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::DataView;
-use quorate_model::call::{AuthorityReport, CertificateReport};
+use quorate_model::call::{CaReport, CertificateReport};
 use quorate_model::resource::ResourceId;
 use quorate_reconcile::engine::Engine;
 use quorate_reconcile::journal::JournalEntry;
@@ -26,7 +26,7 @@ impl SimWorld {
 
     /// What a node reports about its certificate authorities.
     #[must_use]
-    pub fn authorities(&self, machine: &ResourceId) -> Option<AuthorityReport> {
+    pub fn authorities(&self, machine: &ResourceId) -> Option<CaReport> {
         self.shared.authority_report(self.shared.find(machine)?)
     }
 

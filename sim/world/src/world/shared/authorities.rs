@@ -5,7 +5,7 @@
 use super::SharedState;
 use crate::ids::EndpointId;
 use quorate_manifest::time::{Span, Time};
-use quorate_model::call::{AuthorityReport, AuthorityStage, CertificateReport};
+use quorate_model::call::{CaReport, CaRotationStage, CertificateReport};
 use quorate_node_model::NodeTrust;
 
 /// kubeadm's default (`CACertificateValidityPeriod`).
@@ -19,7 +19,7 @@ pub(crate) struct NodeAuthorities {
     /// The one that has signed its own certificate.
     signer: Time,
     next: Option<Time>,
-    stage: AuthorityStage,
+    stage: CaRotationStage,
     is_control_plane: bool,
 }
 
@@ -53,20 +53,20 @@ impl SharedState {
     }
 
     /// What a node reports about its authorities.
-    pub(crate) fn authority_report(&self, endpoint: EndpointId) -> Option<AuthorityReport> {
+    pub(crate) fn authority_report(&self, endpoint: EndpointId) -> Option<CaReport> {
         let known = self.machine(endpoint)?.authorities?;
         let seconds = |at: Time| at.since(Time::ZERO).as_secs();
         let (now_s, first) = (seconds(self.date()), known.trusted[0]);
         let end_s = seconds(first + self.authority_life);
         let all = CertificateReport::new(seconds(first), end_s, now_s);
         let (issued_s, wanted) = (seconds(known.newest()), (self.ca_issued_after, now_s));
-        Some(AuthorityReport::new(issued_s, all, known.stage, wanted))
+        Some(CaReport::new(issued_s, all, known.stage, wanted))
     }
 
     /// Names a node that has lost the trust of this one. Workers have no connections among themselves.
     pub(crate) fn distrust(&self, endpoint: EndpointId) -> Option<String> {
         let node = |endpoint: EndpointId| {
-            let machine = self.living_machine(endpoint)?;
+            let machine = self.running_machine(endpoint)?;
             Some((machine.authorities?, &machine.label))
         };
         let (own, label) = node(endpoint)?;

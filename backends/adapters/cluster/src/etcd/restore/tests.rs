@@ -5,7 +5,7 @@ use crate::node::tests::LocalShell;
 use quorate_fake_cluster::{FakeMachines, TestEtcd, call, control_plane, credentials, manifest};
 use quorate_model::call::{ErrorClass, Verb};
 use quorate_node::{
-    EtcdPaths, EtcdRestoreSource, Node, RestoreAction, StoppedMember, restore_plan,
+    EtcdPaths, EtcdRestoreSource, NodeSession, RestoreAction, StoppedMember, restore_plan,
 };
 use std::fs;
 use std::net::{SocketAddr, SocketAddrV4};
@@ -85,7 +85,7 @@ impl EtcdMachine {
     async fn act_for(&self, step: &RestoreStep, time: Option<Duration>) -> Result<(), ApiError> {
         let (mut shell, manifest) = (LocalShell::new(Path::new(&self.kube)), manifest());
         shell.cut_at = time.map(|it| Instant::now() + it);
-        let node = Node::new(shell, &manifest, &step.machine)?;
+        let node = NodeSession::new(shell, &manifest, &step.machine)?;
         quorate_node::restore(node, &self.places(), &step.action, &self.peer)
             .await
             .map(drop)
@@ -98,7 +98,7 @@ impl EtcdMachine {
     /// None if its member runs.
     async fn survey(&self) -> Option<StoppedMember> {
         let (shell, manifest) = (LocalShell::new(Path::new(&self.kube)), manifest());
-        let node = Node::new(shell, &manifest, &control_plane(1)).unwrap();
+        let node = NodeSession::new(shell, &manifest, &control_plane(1)).unwrap();
         quorate_node::survey(node, &self.places())
             .await
             .unwrap()

@@ -1,7 +1,7 @@
 //! Where the copies of a placement group are, and what each is worth.
 
 use super::answers::{CephState, PlacementGroup, Pool};
-use quorate_model::call::CopyState;
+use quorate_model::call::VolumeReplicaState;
 use std::collections::BTreeSet;
 
 /// States in which an OSD that serves a group may miss objects.
@@ -34,8 +34,12 @@ impl Osds {
     }
 
     /// The OSDs that have a copy of a group, or may have one. An OSD may be named twice.
-    pub(super) fn copies(&self, pool: &Pool, group: &PlacementGroup) -> Vec<(i64, CopyState)> {
-        let unknown = |osd: &i64| (*osd, CopyState::Unknown);
+    pub(super) fn copies(
+        &self,
+        pool: &Pool,
+        group: &PlacementGroup,
+    ) -> Vec<(i64, VolumeReplicaState)> {
+        let unknown = |osd: &i64| (*osd, VolumeReplicaState::Unknown);
         // Any OSD may have the last writes.
         if !group.has_peered() {
             return self.up.iter().chain(&self.down).map(unknown).collect();
@@ -53,8 +57,8 @@ impl Osds {
         // Too few shards are worth nothing without the others.
         let is_enough = pool.is_replicated() || whole >= pool.min_size;
         let copy = |osd: &i64| match (self.up.contains(osd), is_whole(*osd)) {
-            (true, true) if is_enough => (*osd, CopyState::Good),
-            (true, false) => (*osd, CopyState::Rebuilding),
+            (true, true) if is_enough => (*osd, VolumeReplicaState::Good),
+            (true, false) => (*osd, VolumeReplicaState::Rebuilding),
             (true, true) | (false, _) => unknown(osd),
         };
         let mut copies: Vec<_> = group.acting.iter().chain(&group.up).map(copy).collect();

@@ -13,7 +13,7 @@ use kube::ResourceExt as _;
 use quorate_manifest::manifest::StorageEngine;
 use quorate_manifest::quorum::quorum;
 use quorate_model::call::{
-    CopyState, DataView, StorageDetails, StorageNodeView, VolumeSystem, VolumeView,
+    DataView, StorageDetails, StorageNodeView, VolumeReplicaState, VolumeSystem, VolumeView,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -108,9 +108,9 @@ impl Ceph {
         let copies = self.rook.monitors.iter().filter_map(|(name, node)| {
             let may_join = places.is_ready(node) && !self.rook.evacuations.contains_key(node);
             let state = match () {
-                () if state.quorum.quorum_names.contains(name) => CopyState::Good,
-                () if members.contains(name.as_str()) => CopyState::Unknown,
-                () if may_join => CopyState::Rebuilding,
+                () if state.quorum.quorum_names.contains(name) => VolumeReplicaState::Good,
+                () if members.contains(name.as_str()) => VolumeReplicaState::Unknown,
+                () if may_join => VolumeReplicaState::Rebuilding,
                 () => return None,
             };
             Some((node.as_str(), state))

@@ -9,7 +9,7 @@ use crate::storage::volumes::claims_of;
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Pod};
 use kube::ResourceExt as _;
 use quorate_model::call::{
-    CopyState, CopyView, DatabaseView, ReplicaState, ReplicaView, VolumeView,
+    DatabaseView, ReplicaState, ReplicaView, VolumeReplicaState, VolumeReplicaView, VolumeView,
 };
 use quorate_node::node_name;
 
@@ -123,7 +123,7 @@ impl<'a> Database<'a> {
         let helpers = helpers(&name, &claims, near);
         let is_deleted = |it: &&PersistentVolumeClaim| it.metadata.deletion_timestamp.is_some();
         let state = match pod {
-            _ if copy.state != CopyState::Good => ReplicaState::Unknown,
+            _ if copy.state != VolumeReplicaState::Good => ReplicaState::Unknown,
             Some(pod) if is_ready(pod) && !is_terminating(pod) => {
                 match self.workload.state_of_ready(&name, &self.description) {
                     ReplicaState::Primary => ReplicaState::Primary,
@@ -209,7 +209,7 @@ impl<'a> Database<'a> {
 }
 
 /// The machine of a volume, if there is no doubt about it.
-fn only_copy<'a>(volume: &str, local: &'a [VolumeView]) -> Option<&'a CopyView> {
+fn only_copy<'a>(volume: &str, local: &'a [VolumeView]) -> Option<&'a VolumeReplicaView> {
     let entries = local.iter().filter(|it| it.name == volume);
     let mut copies = entries.flat_map(|it| &it.copies);
     copies.next().filter(|_| copies.next().is_none())

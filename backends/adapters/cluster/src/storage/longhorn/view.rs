@@ -8,7 +8,9 @@ use crate::storage::volumes::{claim, of_driver};
 use k8s_openapi::api::core::v1::{PersistentVolume, Pod};
 use kube::ResourceExt as _;
 use quorate_manifest::manifest::StorageEngine;
-use quorate_model::call::{CopyState, DataView, StorageNodeView, VolumeSystem, VolumeView};
+use quorate_model::call::{
+    DataView, StorageNodeView, VolumeReplicaState, VolumeSystem, VolumeView,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A volume with all that belongs to it.
@@ -113,7 +115,11 @@ impl Longhorn {
     }
 
     /// The node of a replica, and what the replica is worth. A running engine knows that first.
-    fn copy<'a>(&self, parts: &Parts, replica: &'a LonghornReplica) -> (&'a str, CopyState) {
+    fn copy<'a>(
+        &self,
+        parts: &Parts,
+        replica: &'a LonghornReplica,
+    ) -> (&'a str, VolumeReplicaState) {
         let spec = &replica.spec;
         let node = self.node(&spec.node);
         let has_disk = node.is_some_and(|node| node.has_ready_disk(&spec.disk));
@@ -123,22 +129,31 @@ impl Longhorn {
             !replica.spec.healthy_at.is_empty() || !replica.spec.last_healthy_at.is_empty()
         };
         let state = match mode {
-            _ if !has_disk || !spec.active || !spec.failed_at.is_empty() => CopyState::Unknown,
-            Some(Some("RW")) => CopyState::Good,
-            Some(Some("WO")) => CopyState::Rebuilding,
-            Some(Some(_)) => CopyState::Unknown,
+            _ if !has_disk || !spec.active || !spec.failed_at.is_empty() => {
+                VolumeReplicaState::Unknown
+            }
+            Some(Some("RW")) => VolumeReplicaState::Good,
+            Some(Some("WO")) => VolumeReplicaState::Rebuilding,
+            Some(Some(_)) => VolumeReplicaState::Unknown,
             // A volume that was never attached has no write that a replica could lack.
-            None if !parts.replicas.iter().any(was_written) => CopyState::Good,
-            _ if spec.healthy_at.is_empty() => CopyState::Rebuilding,
-            Some(None) => CopyState::Unknown,
-            None => CopyState::Good,
+            None if !parts.replicas.iter().any(was_written) => VolumeReplicaState::Good,
+            _ if spec.healthy_at.is_empty() => VolumeReplicaState::Rebuilding,
+            Some(None) => VolumeReplicaState::Unknown,
+            None => VolumeReplicaState::Good,
         };
         (&spec.node, state)
     }
 
     /// What is missing until a volume has all its replicas on nodes that keep them.
-    fn bytes_to_copy(&self, parts: &Parts, states: &[(&str, CopyState)], places: &Places) -> u64 {
-        let good = states.iter().filter(|(_, state)| *state == CopyState::Good);
+    fn bytes_to_copy(
+        &self,
+        parts: &Parts,
+        states: &[(&str, VolumeReplicaState)],
+        places: &Places,
+    ) -> u64 {
+        let good = states
+            .iter()
+            .filter(|(_, state)| *state == VolumeReplicaState::Good);
         let good: Vec<_> = good.filter(|(node, _)| places.is_ready(node)).collect();
         if good.is_empty() {
             return 0;

@@ -105,7 +105,7 @@ async fn evacuated_node_is_in_use_until_data_and_monitor_have_moved() {
     lab.monitors("abd", "abd");
     assert_eq!(in_use(&lab).await, None);
     assert_eq!(
-        copies_of(&lab.data().await, "monitors"),
+        volume_replicas_of(&lab.data().await, "monitors"),
         ["1:Good 2:Good 4:Good"]
     );
 }

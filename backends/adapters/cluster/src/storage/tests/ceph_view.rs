@@ -82,7 +82,7 @@ async fn only_an_osd_with_every_object_has_a_good_copy() {
         lab.osds(&[1, 2, 3, 4], down, &[]);
         lab.groups(&[group("1.0", state, up, acting, whole)]);
         assert_eq!(
-            copies_of(&lab.data().await, "replicated"),
+            volume_replicas_of(&lab.data().await, "replicated"),
             [expected],
             "{state}"
         );
@@ -99,9 +99,12 @@ async fn copies_stay_with_a_machine_that_has_neither_node_nor_deployment() {
     lab.daemon("mon", "d", 4, json!({}));
     lab.daemon("mon", "e", 1, json!({"mon_canary": "true"}));
     let data = lab.data().await;
-    assert_eq!(copies_of(&data, "replicated"), ["1:Good 2:Good 3:Unknown"]);
     assert_eq!(
-        copies_of(&data, "monitors"),
+        volume_replicas_of(&data, "replicated"),
+        ["1:Good 2:Good 3:Unknown"]
+    );
+    assert_eq!(
+        volume_replicas_of(&data, "monitors"),
         ["1:Good 2:Good 3:Unknown 4:Rebuilding"]
     );
 }
@@ -110,13 +113,13 @@ async fn copies_stay_with_a_machine_that_has_neither_node_nor_deployment() {
 #[ignore = "needs openssl"]
 async fn pool_of_a_provider_counts_with_a_volume_or_with_data() {
     let Some(lab) = start().await else { return };
-    assert_eq!(copies_of(&lab.data().await, FAR).len(), 0);
+    assert_eq!(volume_replicas_of(&lab.data().await, FAR).len(), 0);
     lab.groups(&[clean("2.0", &[3])]);
-    assert_eq!(copies_of(&lab.data().await, FAR), ["3:Good"]);
+    assert_eq!(volume_replicas_of(&lab.data().await, FAR), ["3:Good"]);
     lab.groups(&[empty_far("active+clean")]);
     lab.ceph_volume("near", FAR);
     let data = lab.data().await;
-    assert_eq!(copies_of(&data, FAR), ["3:Good"]);
+    assert_eq!(volume_replicas_of(&data, FAR), ["3:Good"]);
     assert_eq!(data.volumes[0].claims, ["default/near"]);
 }
 
@@ -127,7 +130,7 @@ async fn pool_of_a_provider_that_has_not_reported_its_size_counts_at_that_provid
     lab.osds(&[1, 2, 3, 4], &[3], &[]);
     lab.groups(&[unknown_far()]);
     let data = lab.data().await;
-    assert_eq!(copies_of(&data, FAR), ["3:Unknown"]);
+    assert_eq!(volume_replicas_of(&data, FAR), ["3:Unknown"]);
     assert!(data.volumes[0].unused);
     lab.ceph_volume("near", FAR);
     assert!(!lab.data().await.volumes[0].unused);

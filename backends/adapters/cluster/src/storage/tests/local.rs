@@ -50,9 +50,15 @@ async fn local_volume_stays_on_a_node_that_is_silent_or_deleted() {
     };
     lab.volume("db", "Bound", local_on(&node(1)));
     lab.silence(1);
-    assert_eq!(copies_of(&lab.data().await, "pv-db"), ["1:Unknown"]);
+    assert_eq!(
+        volume_replicas_of(&lab.data().await, "pv-db"),
+        ["1:Unknown"]
+    );
     lab.remove(&node_path(1));
-    assert_eq!(copies_of(&lab.data().await, "pv-db"), ["1:Unknown"]);
+    assert_eq!(
+        volume_replicas_of(&lab.data().await, "pv-db"),
+        ["1:Unknown"]
+    );
 }
 
 #[tokio::test]
@@ -63,11 +69,14 @@ async fn host_path_without_affinity_is_where_its_pods_run_or_else_anywhere() {
     };
     lab.volume("db", "Bound", json!({"hostPath": {"path": "/d"}}));
     let anywhere = ["1:Unknown", "2:Unknown", "3:Unknown", "4:Unknown"];
-    assert_eq!(copies_of(&lab.data().await, "pv-db"), anywhere);
+    assert_eq!(volume_replicas_of(&lab.data().await, "pv-db"), anywhere);
     lab.api.pod("a", &node(2), user_of("db"));
     lab.api.pod("b", &node(3), user_of("db"));
     lab.api.pod("c", &node(4), user_of("other"));
-    assert_eq!(copies_of(&lab.data().await, "pv-db"), ["2:Good", "3:Good"]);
+    assert_eq!(
+        volume_replicas_of(&lab.data().await, "pv-db"),
+        ["2:Good", "3:Good"]
+    );
 }
 
 #[tokio::test]
@@ -96,7 +105,7 @@ async fn affinity_by_another_label_finds_the_node() {
     );
     lab.volume("ebs", "Bound", zone);
     let data = lab.data().await;
-    assert_eq!(copies_of(&data, "pv-path"), ["3:Good"]);
-    assert_eq!(copies_of(&data, "pv-lvm"), ["2:Good"]);
+    assert_eq!(volume_replicas_of(&data, "pv-path"), ["3:Good"]);
+    assert_eq!(volume_replicas_of(&data, "pv-lvm"), ["2:Good"]);
     assert_eq!(data.volumes.len(), 2);
 }

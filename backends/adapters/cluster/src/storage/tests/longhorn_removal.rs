@@ -110,7 +110,7 @@ async fn delete_removes_replicas_and_node_when_longhorn_allows_it() {
         assert_eq!(lab.change(Verb::Delete, 1).await, Ok(Reply::Done));
     }
     let data = lab.data().await;
-    assert_eq!(copies_of(&data, "pv-db"), ["2:Good 3:Good"]);
+    assert_eq!(volume_replicas_of(&data, "pv-db"), ["2:Good 3:Good"]);
     assert_eq!(storage_nodes(&data), [2, 3, 4].map(worker));
 }
 

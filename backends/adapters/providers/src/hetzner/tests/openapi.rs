@@ -105,7 +105,7 @@ fn recorded_answers_are_read() {
     };
     let fixture = |name: &str| read(&folder.join("fixtures").join(format!("{name}.json")));
     let check = |of: ApiCollection, name: &str, value: &Value| {
-        let read = ApiObject::parse::<HetznerApi>(value.clone());
+        let read = CloudObject::parse::<HetznerApi>(value.clone());
         let read = read.unwrap_or_else(|error| panic!("{name}: {error}"));
         let whole = match of {
             HetznerApi::MACHINES => HetznerApi::machine(&read).map(drop),

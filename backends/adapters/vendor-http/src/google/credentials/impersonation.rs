@@ -4,7 +4,7 @@
 
 use super::GoogleCredentials;
 use crate::google::tokens::{secret_client, token_client};
-use crate::http::{ApiBody, ApiRequest, ApiTimeouts, ExpiringToken, TokenSource};
+use crate::http::{ApiBody, ApiTimeouts, ExpiringToken, HttpRequest, TokenSource};
 use quorate_adapter_contract::{BoxFuture, PreflightProblem, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
 use reqwest::Method;
@@ -54,12 +54,12 @@ impl Impersonation {
     async fn fetch_token(&self) -> Result<ExpiringToken, ApiError> {
         let own = self.source.fetch().await?.token;
         let bearer = format!("Bearer {}", own.reveal());
-        let request = ApiRequest {
+        let request = HttpRequest {
             headers: &[("authorization", bearer.as_str())],
             body: ApiBody::Json(&self.request),
             changes: false,
             action: Some("the request for a service account's token"),
-            ..ApiRequest::change(Method::POST, "")
+            ..HttpRequest::change(Method::POST, "")
         };
         let client = secret_client(&self.url, vec![own], self.timeouts)?;
         let answer = client.send(request).await?.body;

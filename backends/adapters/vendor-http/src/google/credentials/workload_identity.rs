@@ -5,7 +5,7 @@
 
 use super::GoogleCredentials;
 use crate::google::tokens::{fetch, secret_client, token_client};
-use crate::http::{ApiRequest, ApiTimeouts, ExpiringToken, TokenSource};
+use crate::http::{ApiTimeouts, ExpiringToken, HttpRequest, TokenSource};
 use quorate_adapter_contract::{BoxFuture, PreflightProblem, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
 use serde::Deserialize;
@@ -102,11 +102,11 @@ impl WorkloadIdentity {
                 .iter()
                 .map(|(name, value)| (&**name, &**value))
                 .collect();
-            let request = ApiRequest {
+            let request = HttpRequest {
                 headers: &headers,
                 action: Some("the request for the workload's token"),
                 is_secret: true,
-                ..ApiRequest::read("")
+                ..HttpRequest::read("")
             };
             let url = url.as_deref().unwrap_or_default();
             secret_client(url, self.secrets(), self.timeouts)?

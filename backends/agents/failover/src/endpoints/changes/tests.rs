@@ -1,7 +1,7 @@
 use super::super::slice::WITHDRAWN;
 use super::super::webhook::kept_withdrawn;
 use super::*;
-use MachineState::{Answers, Avoided, Gone, Lost};
+use PeerHealth::{Answers, Avoided, Gone, Lost};
 use serde_json::{Value, from_value};
 
 /// One Service, and what an API server does with patches of its slices. The pod `web-N` runs on the node `node-N`.
@@ -20,7 +20,7 @@ fn endpoint(n: u8) -> Value {
     })
 }
 
-fn situation(states: &[MachineState]) -> Situation {
+fn situation(states: &[PeerHealth]) -> Situation {
     let states = (0..)
         .zip(states)
         .map(|(n, state)| (Ipv4Addr::new(10, 88, 0, n), *state));
@@ -66,7 +66,7 @@ impl Cluster {
         }
     }
 
-    fn patches(&self, states: &[MachineState]) -> PatchSequence {
+    fn patches(&self, states: &[PeerHealth]) -> PatchSequence {
         let services = self.lists().changes(&situation(states)).services;
         services.into_iter().flat_map(|it| it.1).collect()
     }
@@ -87,7 +87,7 @@ impl Cluster {
     }
 
     /// One round of a witness. Returns the number of its writes.
-    fn round(&mut self, states: &[MachineState]) -> usize {
+    fn round(&mut self, states: &[PeerHealth]) -> usize {
         let patches = self.patches(states);
         assert!(patches.iter().all(|it| self.send(it)));
         patches.len()
@@ -122,7 +122,7 @@ impl Cluster {
             .collect()
     }
 
-    fn gone_pods(&self, states: &[MachineState]) -> Vec<String> {
+    fn gone_pods(&self, states: &[PeerHealth]) -> Vec<String> {
         let lists = self.lists();
         let pods = lists.changes(&situation(states)).gone_pods.into_iter();
         pods.map(|it| format!("{}/{}", it.namespace, it.name))

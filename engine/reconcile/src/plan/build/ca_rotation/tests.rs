@@ -4,15 +4,15 @@ use crate::engine::Preview;
 use crate::plan::{Plan, Step};
 use crate::quorum::MemberChange;
 use quorate_manifest::manifest::Manifest;
-use quorate_model::call::{AuthorityReport, AuthorityStage, CertificateAge, ClusterView};
+use quorate_model::call::{CaReport, CaRotationStage, CertificateAge, ClusterView};
 use quorate_model::fixtures::manifest;
 use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
-use quorate_model::resource::{AuthorityStep, ResourceId};
+use quorate_model::resource::{CaRotationStep, ResourceId};
 use quorate_model::topology::{Topology, TopologyInputs};
 use std::sync::Arc;
 
-use AuthorityStage::{Alone, Known, Trusted, Used};
+use CaRotationStage::{Alone, Known, Trusted, Used};
 
 const NODES: [&str; 5] = [
     "shop/cp/1",
@@ -26,8 +26,8 @@ const NODES: [&str; 5] = [
 const OLD: u64 = 1_000;
 const NEW: u64 = 2_000;
 
-fn report(issued_s: u64, stage: AuthorityStage) -> AuthorityReport {
-    AuthorityReport {
+fn report(issued_s: u64, stage: CaRotationStage) -> CaReport {
+    CaReport {
         issued_s,
         expires_s: 9_000,
         age: CertificateAge::Fresh,
@@ -36,7 +36,7 @@ fn report(issued_s: u64, stage: AuthorityStage) -> AuthorityReport {
 }
 
 /// A cluster as desired, whose nodes report this in the order of [`NODES`].
-fn built(reports: &[AuthorityReport; 5]) -> (Arc<Manifest>, Observation) {
+fn built(reports: &[CaReport; 5]) -> (Arc<Manifest>, Observation) {
     let control_planes = ("cp", "a", 3, &["control-plane"][..]);
     let manifest = manifest(&[control_planes, ("w", "a", 2, &["worker"])]);
     let topology = Topology::resolve(&manifest, &TopologyInputs::default()).unwrap();
@@ -64,16 +64,16 @@ fn titles(plan: &Plan) -> Vec<String> {
 }
 
 /// The steps towards new authorities, without the moves of etcd's leader.
-fn taken(plan: &Plan) -> Vec<(AuthorityStep, String)> {
+fn taken(plan: &Plan) -> Vec<(CaRotationStep, String)> {
     let steps = plan.steps.iter();
     let steps = steps.filter_map(|step| {
         let machine = step.resource.machine().to_string();
-        Some((step.resource.authority_step()?, machine))
+        Some((step.resource.ca_rotation_step()?, machine))
     });
     steps.collect()
 }
 
-fn on(step: AuthorityStep, nodes: &[&str]) -> Vec<(AuthorityStep, String)> {
+fn on(step: CaRotationStep, nodes: &[&str]) -> Vec<(CaRotationStep, String)> {
     nodes
         .iter()
         .map(|node| (step, (*node).to_owned()))
@@ -89,8 +89,8 @@ fn due_authorities_are_made_once_and_trusted_by_all_nodes() {
     old[1].age = CertificateAge::Due;
     let (manifest, observed) = built(&old);
     let plan = planned(&manifest, &observed);
-    let mut expected = on(AuthorityStep::Make, &NODES[..1]);
-    expected.extend(on(AuthorityStep::Trust, &NODES));
+    let mut expected = on(CaRotationStep::Make, &NODES[..1]);
+    expected.extend(on(CaRotationStep::Trust, &NODES));
     assert_eq!(taken(&plan), expected);
     let reason = &plan.steps[0].reason;
     assert!(reason.contains("less than a third"), "{reason}");
@@ -101,7 +101,7 @@ fn due_authorities_are_made_once_and_trusted_by_all_nodes() {
 
     // Control planes one after the other, each under the quorum guard, and then workers.
     let updates = plan.steps.iter().enumerate().skip(1);
-    let updates = updates.filter(|(_, step)| step.resource.authority_step().is_some());
+    let updates = updates.filter(|(_, step)| step.resource.ca_rotation_step().is_some());
     let updates: Vec<_> = updates.map(|(at, step)| (at as u32, step)).collect();
     for (earlier, later) in updates.iter().zip(&updates[1..]) {
         let first_worker = updates[3].0;
@@ -129,42 +129,42 @@ fn manifest_asks_for_newer_authorities_by_a_date() {
 
 #[test]
 fn next_step_begins_when_every_node_has_taken_the_last_one() {
-    let new = |stages: [AuthorityStage; 5]| stages.map(|stage| report(NEW, stage));
+    let new = |stages: [CaRotationStage; 5]| stages.map(|stage| report(NEW, stage));
     let old = report(OLD, Alone);
     for (reports, step, nodes) in [
         // Interrupted after the first control plane had made them.
         (
             [report(NEW, Known), old, old, old, old],
-            AuthorityStep::Trust,
+            CaRotationStep::Trust,
             &NODES[..],
         ),
         (
             [report(NEW, Trusted), report(NEW, Known), old, old, old],
-            AuthorityStep::Trust,
+            CaRotationStep::Trust,
             &NODES[1..],
         ),
-        (new([Trusted; 5]), AuthorityStep::Use, &NODES),
+        (new([Trusted; 5]), CaRotationStep::Use, &NODES),
         (
             new([Used, Used, Trusted, Trusted, Trusted]),
-            AuthorityStep::Use,
+            CaRotationStep::Use,
             &NODES[2..],
         ),
         // A worker that has joined since.
         (
             new([Used, Used, Trusted, Trusted, Known]),
-            AuthorityStep::Trust,
+            CaRotationStep::Trust,
             &NODES[4..],
         ),
-        (new([Used; 5]), AuthorityStep::Forget, &NODES),
+        (new([Used; 5]), CaRotationStep::Forget, &NODES),
         (
             new([Alone, Used, Used, Alone, Used]),
-            AuthorityStep::Forget,
+            CaRotationStep::Forget,
             &["shop/cp/2", "shop/cp/3", "shop/w/2"],
         ),
         // Workers that joined while the control planes forgot the old ones.
         (
             new([Alone, Alone, Alone, Known, Known]),
-            AuthorityStep::Forget,
+            CaRotationStep::Forget,
             &NODES[3..],
         ),
     ] {
@@ -243,7 +243,7 @@ fn authorities_that_only_a_worker_knows_are_made_again() {
     }
     reports[3] = report(NEW, Known);
     let (manifest, observed) = built(&reports);
-    let made = on(AuthorityStep::Make, &NODES[..1]);
-    let expected = [made, on(AuthorityStep::Trust, &NODES)].concat();
+    let made = on(CaRotationStep::Make, &NODES[..1]);
+    let expected = [made, on(CaRotationStep::Trust, &NODES)].concat();
     assert_eq!(taken(&planned(&manifest, &observed)), expected);
 }

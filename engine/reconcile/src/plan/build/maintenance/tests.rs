@@ -167,7 +167,7 @@ fn reboot_waits_while_a_volume_needs_its_machine() {
     let (manifest, mut observed) = built(&[("shop/w/1", DUE)]);
     let with_copies = |observed: &mut Observation, workers| {
         cluster(observed).data =
-            crate::copies::tests::cluster(VolumeSystem::Longhorn, (2, 1), workers).data;
+            crate::data_guard::tests::cluster(VolumeSystem::Longhorn, (2, 1), workers).data;
         planned(&manifest, observed)
     };
     let plan = with_copies(&mut observed, "GG");

@@ -1,7 +1,7 @@
 //! Machines with copies of data: how they leave, are upgraded and are held.
 
 use super::*;
-use quorate_model::call::{ClusterView, CopyState, MachineState};
+use quorate_model::call::{ClusterView, MachineState, VolumeReplicaState};
 use quorate_model::fixtures::with_data;
 use quorate_model::observation::Revival;
 use quorate_model::resource::ResourceId;
@@ -31,7 +31,7 @@ pub(super) fn break_machine(observed: &mut Observation, name: &str, state: Optio
         .iter_mut()
         .flat_map(|volume| &mut volume.copies);
     for copy in copies.filter(|copy| copy.machine == machine) {
-        copy.state = CopyState::Unknown;
+        copy.state = VolumeReplicaState::Unknown;
     }
 }
 

@@ -3,7 +3,9 @@
 
 use super::data::{break_machine, lose, view};
 use super::*;
-use quorate_model::call::{CopyState, MachineState, MaintenanceReport, ReplicaState, VolumeSystem};
+use quorate_model::call::{
+    MachineState, MaintenanceReport, ReplicaState, VolumeReplicaState, VolumeSystem,
+};
 use quorate_model::fixtures::with_data;
 use quorate_model::random::{Seed, SeededRng};
 use quorate_model::resource::ResourceId;
@@ -75,8 +77,8 @@ fn damage(observed: &mut Observation, rng: &mut SeededRng) {
             let volumes = view(observed).data.volumes.iter_mut();
             let replicated = volumes.filter(|volume| volume.system != VolumeSystem::Local);
             for copy in replicated.flat_map(|volume| &mut volume.copies) {
-                if copy.machine == machine && copy.state == CopyState::Good {
-                    copy.state = CopyState::Rebuilding;
+                if copy.machine == machine && copy.state == VolumeReplicaState::Good {
+                    copy.state = VolumeReplicaState::Rebuilding;
                 }
             }
         }
@@ -112,7 +114,7 @@ fn assert_data_survive(plan: &Plan, observed: &Observation, seed: u64) -> bool {
             volume
                 .copies
                 .iter()
-                .filter(|copy| copy.state == CopyState::Good)
+                .filter(|copy| copy.state == VolumeReplicaState::Good)
         };
         let stays = good().any(|copy| !is_deleted(&copy.machine));
         let is_replica = replicas.iter().any(|it| it.volumes.contains(&volume.name));
@@ -122,7 +124,7 @@ fn assert_data_survive(plan: &Plan, observed: &Observation, seed: u64) -> bool {
         };
         let waits = |step: &Step| until.is_some() && step.until == until;
         let moves = good().any(|copy| has_step(&copy.machine, &waits));
-        let is_told = crate::copies::describe_volume(volume)
+        let is_told = crate::data_guard::describe_volume(volume)
             .iter()
             .all(|name| lost.contains(&name));
         assert!(

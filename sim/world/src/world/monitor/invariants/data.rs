@@ -56,7 +56,7 @@ impl Observer<'_> {
         };
         let claim = self.world.storage.claim(volume);
         self.violate(
-            Invariant::Copies,
+            Invariant::DataGuard,
             format!("{claim} is given up while {why}"),
         );
     }
@@ -94,7 +94,7 @@ impl Observer<'_> {
                 label(machine),
                 claims.join(", ")
             );
-            self.violate(Invariant::Copies, text);
+            self.violate(Invariant::DataGuard, text);
         }
     }
 }
@@ -122,7 +122,7 @@ mod tests {
             "{lost:?}"
         );
         let mut found = world.monitor().violations().iter();
-        found.any(|it| it.invariant == Invariant::Copies && it.text.ends_with("orders-0"))
+        found.any(|it| it.invariant == Invariant::DataGuard && it.text.ends_with("orders-0"))
     }
 
     #[test]

@@ -146,15 +146,15 @@ async fn retained_volume_counts_until_the_node_is_gone_and_again_for_another_cla
     lab.release(2);
     let data = lab.data().await;
     assert_eq!(data.databases[0].replicas[1].volumes, ["pv-2"]);
-    assert_eq!(copies_of(&data, "pv-2"), ["2:Good"]);
+    assert_eq!(volume_replicas_of(&data, "pv-2"), ["2:Good"]);
     lab.remove(&node_path(2));
     assert_eq!(lab.replicas().await, "db-1@1:Primary db-3@3:Current");
-    assert!(copies_of(&lab.data().await, "pv-2").is_empty());
+    assert!(volume_replicas_of(&lab.data().await, "pv-2").is_empty());
     lab.edit(
         &volume_path(2),
         json!({"spec": {"claimRef": {"uid": "another"}}}),
     );
-    assert_eq!(copies_of(&lab.data().await, "pv-2"), ["2:Unknown"]);
+    assert_eq!(volume_replicas_of(&lab.data().await, "pv-2"), ["2:Unknown"]);
 }
 
 #[tokio::test]
