@@ -8,12 +8,12 @@ use crate::args::ReportArgs;
 use crate::args::{ChaosArgs, ExistingArgs, ScenarioWorld};
 use crate::exit::Exit;
 use crate::gate::Gate;
+use crate::printing::printed;
 use crate::terminal;
 use output::{VERSION, export_metrics, html, json, sarif_report, write};
 use quorate_impact::{
     Answer, Assessment, Check, LossOptions, LossVerdict, PageUse, assess, fixes, page, summary,
 };
-use quorate_pages::{Page, Summary};
 use source::{Source, read, refuse};
 use std::ops::RangeInclusive;
 
@@ -109,7 +109,7 @@ fn describe(args: &ReportArgs, source: &Source) -> Result<Exit, Exit> {
     let page = |purpose| page(&answer, VERSION, purpose);
     let text = match args.section.as_deref() {
         None => printed(&summary(&answer), &page(PageUse::Terminal), args.full),
-        Some(id) => crate::report::section_text(&page(PageUse::Terminal), id)?,
+        Some(id) => crate::printing::section_text(&page(PageUse::Terminal), id)?,
     };
     if let Some(folder) = &args.csv {
         let mut sheets = quorate_pages::csv(&page(PageUse::Sheets)).into_iter();
@@ -135,14 +135,6 @@ fn describe(args: &ReportArgs, source: &Source) -> Result<Exit, Exit> {
             false => Exit::Fine,
         },
     )
-}
-
-/// The summary of a report; with `full`, its verdict and all its sections.
-pub(crate) fn printed(summary: &Summary, page: &Page, full: bool) -> String {
-    match full {
-        true => quorate_pages::terminal::whole(&summary.verdict, page, terminal::width()),
-        false => quorate_pages::terminal::summary(summary, terminal::width()),
-    }
 }
 
 fn refuse_flags(flags: &[(&str, bool)]) -> Result<(), Exit> {

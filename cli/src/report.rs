@@ -4,15 +4,14 @@ use crate::advised_file::{self, ManifestText};
 use crate::args::ReportArgs as Args;
 use crate::data;
 use crate::diagnostics::{self, SeverityCounts};
-use crate::existing::printed;
 use crate::exit::Exit;
 use crate::input;
 use crate::input::measured_data::{MeasuredData, rtt_file};
-use crate::printing::unwritable;
+use crate::printing::{printed, section_text, unwritable};
 use crate::terminal;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use quorate_manifest::manifest::Manifest;
-use quorate_pages::{Page, PageSection, Summary};
+use quorate_pages::{Page, Summary};
 use quorate_planning::change::{ChangeForecast, forecast_change};
 use quorate_planning::compare;
 use quorate_planning::report::{
@@ -267,19 +266,6 @@ fn write_reports(
         false => terminal::print(&text),
     }
     Ok(())
-}
-
-/// One complete section, with its tables.
-pub(crate) fn section_text(page: &Page, id: &str) -> Result<String, Exit> {
-    let found = page.sections.iter().find(|section| section.id == id);
-    let text = |section: &PageSection| quorate_pages::terminal::section(section, terminal::width());
-    found.map(text).ok_or_else(|| {
-        let ids: Vec<&str> = page.sections.iter().map(|section| &*section.id).collect();
-        refused(&format!(
-            "there is no section `{id}`: use one of {}",
-            ids.join(", ")
-        ))
-    })
 }
 
 /// Checks that the output files can be written, before the long calculation starts.

@@ -197,7 +197,7 @@ impl RealWorld {
         Task {
             manifest: Arc::clone(&self.manifest),
             mode,
-            patience: REPAIR_TIMEOUT,
+            timeout: REPAIR_TIMEOUT,
             limits,
             seed: Seed(self.uid),
             uid: self.uid,

@@ -31,12 +31,12 @@ pub enum StandbyError {
     #[error("nothing was applied from this state")]
     NothingApplied,
     #[error("{0}, so this standby waits for the next `{command}`", command = .0.awaited_command())]
-    Waits(#[from] WaitReason),
+    Waits(#[from] IdleReason),
 }
 
 /// Why a standby does not continue the last accepted run.
 #[derive(Debug, thiserror::Error)]
-pub enum WaitReason {
+pub enum IdleReason {
     #[error("the state was last used by Quorate {0}, and this is {PROGRAM}")]
     OtherRelease(String),
     #[error("the manifest has no standbys")]
@@ -51,7 +51,7 @@ pub enum WaitReason {
     Stopped,
 }
 
-impl WaitReason {
+impl IdleReason {
     fn awaited_command(&self) -> &'static str {
         match self {
             // An `apply` would complete the cluster without its data.
@@ -87,7 +87,7 @@ pub(crate) fn take_over(
 /// Says that standbys wait after a stopped `apply`. Empty if they do not.
 pub fn waiting_note(store: &StateStore) -> String {
     match last_accepted(store) {
-        Ok((manifest, Some(why @ WaitReason::Stopped))) if manifest.spec.standbys.is_some() => {
+        Ok((manifest, Some(why @ IdleReason::Stopped))) if manifest.spec.standbys.is_some() => {
             format!(
                 "Standbys wait, because {why}: as with `spec.paused`, they make no changes or \
                  repairs until an `apply` completes.\n"
@@ -104,7 +104,7 @@ pub(crate) fn accepted_manifest(store: &StateStore) -> Option<Arc<Manifest>> {
 }
 
 /// The last manifest whose plan was allowed to start, and why its run must not be continued.
-fn last_accepted(store: &StateStore) -> Result<(Arc<Manifest>, Option<WaitReason>), StandbyError> {
+fn last_accepted(store: &StateStore) -> Result<(Arc<Manifest>, Option<IdleReason>), StandbyError> {
     let run = store.last_accepted_run()?;
     let run = run.ok_or(StandbyError::NothingApplied)?;
     let task = run.read_task()?;
@@ -118,16 +118,16 @@ pub fn standby_manifest(store: &StateStore) -> Result<Arc<Manifest>, StandbyErro
     let last = runs.last().ok_or(StandbyError::NothingApplied)?;
 
     if last.program != PROGRAM {
-        return Err(WaitReason::OtherRelease(last.program.clone()).into());
+        return Err(IdleReason::OtherRelease(last.program.clone()).into());
     }
     let (mut manifest, wait) = last_accepted(store)?;
     let is_stopped = match wait {
         None => false,
-        Some(WaitReason::Stopped) => true,
+        Some(IdleReason::Stopped) => true,
         Some(why) => return Err(why.into()),
     };
     if manifest.spec.standbys.is_none() {
-        return Err(WaitReason::NoStandbys.into());
+        return Err(IdleReason::NoStandbys.into());
     }
     // A pause takes effect even if its manifest is not accepted.
     let newest = runs.iter().rfind(|run| run.command != LockHolder::STANDBY);
@@ -139,13 +139,13 @@ pub fn standby_manifest(store: &StateStore) -> Result<Arc<Manifest>, StandbyErro
 }
 
 /// A standby only keeps what a person has wanted last. A run whose process was lost has no ending.
-fn reason_to_wait(command: &str, mode: Mode, ending: Option<&str>) -> Option<WaitReason> {
+fn reason_to_wait(command: &str, mode: Mode, ending: Option<&str>) -> Option<IdleReason> {
     match (mode, ending.map(serde_json::from_str)) {
-        (Mode::Destroy, _) => Some(WaitReason::Destroying),
+        (Mode::Destroy, _) => Some(IdleReason::Destroying),
         (Mode::Keep { .. }, _)
         | (_, None | Some(Ok(EngineExit::Converged | EngineExit::Incomplete(_)))) => None,
-        _ if command == RECOVER_COMMAND => Some(WaitReason::Recovering),
-        _ => Some(WaitReason::Stopped),
+        _ if command == RECOVER_COMMAND => Some(IdleReason::Recovering),
+        _ => Some(IdleReason::Stopped),
     }
 }
 
@@ -201,11 +201,11 @@ mod tests {
         let stopped = |command| reason_to_wait(command, Mode::Apply, Some("stopped at once"));
         assert!(matches!(
             stopped("quorate apply"),
-            Some(WaitReason::Stopped)
+            Some(IdleReason::Stopped)
         ));
         assert!(matches!(
             stopped(RECOVER_COMMAND),
-            Some(WaitReason::Recovering)
+            Some(IdleReason::Recovering)
         ));
     }
 }

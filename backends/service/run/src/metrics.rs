@@ -6,7 +6,7 @@ mod access;
 mod data;
 mod example;
 mod news;
-mod withheld;
+mod waiting;
 
 pub(crate) use access::StateAccess;
 pub use example::example_metrics;
@@ -27,7 +27,7 @@ use quorate_model::call::{CallResult, ClusterView, Reply};
 use quorate_reconcile::quorum::FailureTolerance;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
-use withheld::WithheldMetric;
+use waiting::WaitingPlanMetric;
 
 /// A little longer than the longest call may take (a drain).
 const CALL_TIMEOUT_MAX: Duration = Duration::from_secs(1000);
@@ -67,7 +67,7 @@ pub(crate) struct ServiceMetrics {
     slack: Gauge,
     data: DataMetrics,
     access: AccessMetrics,
-    withheld: WithheldMetric,
+    waiting: WaitingPlanMetric,
     nodes: Gauge,
     ready: Gauge,
     pending: Gauge,
@@ -144,7 +144,7 @@ impl ServiceMetrics {
             data: DataMetrics::new(&mut registry),
             access: AccessMetrics::new(&mut registry),
             snapshots,
-            withheld: WithheldMetric::new(&mut registry),
+            waiting: WaitingPlanMetric::new(&mut registry),
             calls,
             took,
             steps,
@@ -187,7 +187,7 @@ impl ServiceMetrics {
         if blocked {
             return Some("the service cannot start reconciling: see the log".to_owned());
         }
-        if self.withheld.has_other_state() {
+        if self.waiting.has_other_state() {
             return Some(
                 "the machines were last changed from a different state: see the log".to_owned(),
             );
@@ -218,7 +218,7 @@ impl ServiceMetrics {
 
     /// Records whether a changed manifest is not used because it needs a confirmation.
     pub(crate) fn awaits_confirmation(&self, waits: bool) {
-        self.withheld.set_for_manifest(waits);
+        self.waiting.set_for_manifest(waits);
     }
 
     /// Whether a cluster was observed.

@@ -20,7 +20,8 @@ use std::sync::Arc;
 pub struct TaskForm {
     manifest: Arc<Manifest>,
     mode: ModeForm,
-    patience: Span,
+    #[serde(rename = "patience")]
+    repair_timeout: Span,
     limits: LimitsForm,
     seed: u64,
     uid: u64,
@@ -112,7 +113,7 @@ impl TaskForm {
         let Task {
             manifest,
             mode,
-            patience,
+            timeout,
             limits,
             seed,
             uid,
@@ -127,7 +128,7 @@ impl TaskForm {
                 Mode::Destroy => ModeForm::Destroy,
                 Mode::Observe => ModeForm::Observe,
             },
-            patience: *patience,
+            repair_timeout: *timeout,
             limits: LimitsForm::of(limits),
             seed: seed.0,
             uid: *uid,
@@ -152,7 +153,7 @@ impl TaskForm {
                 ModeForm::Destroy => Mode::Destroy,
                 ModeForm::Observe => Mode::Observe,
             },
-            patience: form.patience,
+            timeout: form.repair_timeout,
             limits: form.limits.limits(),
             seed: Seed(form.seed),
             uid: form.uid,

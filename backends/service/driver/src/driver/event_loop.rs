@@ -275,7 +275,7 @@ mod tests {
         let task = Task {
             manifest: serde_json::from_value(manifest).expect("a valid manifest"),
             mode: Mode::Observe,
-            patience: Span::from_secs(300),
+            timeout: Span::from_secs(300),
             limits: RunLimits::new(QuorumRules {
                 version: EtcdVersion::NEWEST,
                 policy,

@@ -19,7 +19,7 @@ pub(crate) struct NewsWatcher {
     logged_blocked: BTreeSet<String>,
     has_planned: bool,
     /// Why the last round has changed nothing. It is in the log already.
-    withheld: Option<String>,
+    waiting: Option<String>,
     /// Notes about machines that are in the log already.
     noted: BTreeSet<String>,
     /// The certificates of the control planes that have answered since the last plan.
@@ -33,7 +33,7 @@ impl NewsWatcher {
             messages,
             logged_blocked: BTreeSet::new(),
             has_planned: false,
-            withheld: None,
+            waiting: None,
             noted: BTreeSet::new(),
             certificates: None,
         }
@@ -68,8 +68,8 @@ impl NewsWatcher {
         let metrics = &self.metrics;
         metrics.planned.set(i64::from(steps));
         metrics.blocked_resources.set(held.len() as i64);
-        metrics.withheld.set(None);
-        (self.has_planned, self.withheld) = (true, None);
+        metrics.waiting.set(None);
+        (self.has_planned, self.waiting) = (true, None);
         if steps > 0 || !held.is_empty() {
             metrics.converged.set(0);
         }
@@ -83,11 +83,11 @@ impl NewsWatcher {
         self.logged_blocked = now;
     }
 
-    fn withheld(&mut self, cause: WaitReason, why: &str) {
+    fn waiting(&mut self, cause: WaitReason, why: &str) {
         self.observed();
         self.metrics.converged.set(0);
-        self.metrics.withheld.set(Some(cause));
-        if self.withheld.replace(why.to_owned()).as_deref() == Some(why) {
+        self.metrics.waiting.set(Some(cause));
+        if self.waiting.replace(why.to_owned()).as_deref() == Some(why) {
             return;
         }
         match cause {
@@ -103,7 +103,7 @@ impl NewsWatcher {
         let metrics = &self.metrics;
         match notice {
             Notice::Planned { steps, held } => self.planned(*steps, held),
-            Notice::Withheld { cause, why } => self.withheld(*cause, why),
+            Notice::Withheld { cause, why } => self.waiting(*cause, why),
             Notice::Converged => {
                 if metrics.converged.get() == 0 {
                     self.messages.line("the cluster matches the manifest");

@@ -13,13 +13,13 @@ const NOTICE: &str = "notice";
 
 /// One gauge for each cause.
 #[derive(Default)]
-pub(super) struct WithheldMetric {
+pub(super) struct WaitingPlanMetric {
     gauges: Family<[(&'static str, &'static str); 1], Gauge>,
     /// A manifest that the engine does not have yet waits for a confirmation.
     has_unconfirmed_manifest: AtomicBool,
 }
 
-impl WithheldMetric {
+impl WaitingPlanMetric {
     pub(super) fn new(registry: &mut Registry) -> Self {
         let metric = Self::default();
         let help = "1 while a plan is waiting to be applied, by `cause`: `notice`, `confirmation`, `pause` \
