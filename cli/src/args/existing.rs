@@ -1,7 +1,7 @@
 //! Arguments of `quorate chaos` and `quorate report` for a cluster that exists.
 
 use clap::Args;
-use quorate_impact::{DomainKind, LostNodes};
+use quorate_impact::{LossKind, LostNodes};
 use quorate_manifest::units::Duration;
 use std::path::PathBuf;
 
@@ -29,7 +29,7 @@ pub(crate) struct ExistingArgs {
     /// The failures that the cluster must survive (node, zone, region, pool, spot, upgrade)
     /// [default: node, and zone if there are several zones]
     #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = domain_kind)]
-    pub(crate) survive: Vec<DomainKind>,
+    pub(crate) survive: Vec<LossKind>,
     /// The time within which workloads must recover [default: 10m]
     #[arg(long, value_name = "TIME")]
     pub(crate) rto: Option<Duration>,
@@ -106,8 +106,8 @@ fn first_given(flags: &[(&'static str, bool)]) -> Option<&'static str> {
 #[error("use {0}")]
 struct InvalidValue(&'static str);
 
-fn domain_kind(text: &str) -> Result<DomainKind, InvalidValue> {
-    let found = DomainKind::ALL
+fn domain_kind(text: &str) -> Result<LossKind, InvalidValue> {
+    let found = LossKind::ALL
         .into_iter()
         .find(|kind| kind.word() == text.trim());
     found.ok_or(InvalidValue("node, zone, region, pool, spot or upgrade"))

@@ -22,7 +22,7 @@ pub use summary::summary;
 use crate::baseline::{Comparison, GateFinding, Harm, NOT_UNDERSTOOD};
 use crate::fixes::Fix;
 use crate::result::{Assessment, Hit, LossResult, LossVerdict, NotUnderstood};
-use impact::{Standing, by_workload};
+use impact::{Urgency, by_workload};
 
 /// All that is reported about a cluster.
 pub struct Answer<'a> {
@@ -147,10 +147,10 @@ impl<'a> Answer<'a> {
     }
 
     /// The number of workloads whose worst result is this one.
-    fn count(&self, standing: Standing) -> usize {
+    fn count(&self, urgency: Urgency) -> usize {
         self.workloads
             .iter()
-            .filter(|it| it.worst().standing() == standing)
+            .filter(|it| it.worst().urgency() == urgency)
             .count()
     }
 }

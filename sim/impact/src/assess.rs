@@ -1,7 +1,7 @@
 //! Chooses the losses of a dump, and sums up their results.
 
 use crate::control_plane::timers;
-use crate::domain::{Domain, DomainKind, domains};
+use crate::domain::{LossDomain, LossKind, domains};
 use crate::drains::blocked_drains;
 use crate::judge::{Detail, Judge};
 use crate::model::Model;
@@ -29,7 +29,7 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
     let only: BTreeSet<&String> = options.only.iter().collect();
     let (mut losses, mut unknowns) = (Vec::new(), [unknowns(&model), invalid_flags].concat());
     let mut most_lost_pods = 0;
-    for kind in DomainKind::ALL {
+    for kind in LossKind::ALL {
         let all = domains(&model, kind);
         unknowns.extend(untried(kind, &all, options));
         for domain in all
@@ -37,14 +37,14 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
             .filter(|it| only.is_empty() || only.contains(&it.name()))
         {
             let required = is_required(domain, &all, options);
-            if required && kind != DomainKind::Upgrade {
+            if required && kind != LossKind::Upgrade {
                 let pods = |node: &usize| cluster.pods_on(NodeId(*node)).len();
                 most_lost_pods = most_lost_pods.max(domain.nodes.iter().map(pods).sum());
             }
             let result = match kind {
-                DomainKind::Upgrade => upgrades.of(&mut cluster, domain),
+                LossKind::Upgrade => upgrades.of(&mut cluster, domain),
                 // The loss of the only region, zone or pool says nothing.
-                _ if !required && all.len() == 1 && kind != DomainKind::Spot => continue,
+                _ if !required && all.len() == 1 && kind != LossKind::Spot => continue,
                 _ => judge.lose(&mut cluster, domain),
             };
             losses.push(LossResult { required, ..result });
@@ -88,21 +88,21 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
     }
 }
 
-fn is_required(domain: &Domain<'_>, all: &[Domain<'_>], options: &LossOptions) -> bool {
+fn is_required(domain: &LossDomain<'_>, all: &[LossDomain<'_>], options: &LossOptions) -> bool {
     // Beside real zones, the nodes of a fault domain are judged with each of those.
-    if domain.is_fault_domain && all.iter().any(Domain::is_zone) {
+    if domain.is_fault_domain && all.iter().any(LossDomain::is_zone) {
         return false;
     }
     match domain.kind {
         kind if !options.survive.is_empty() => options.survive.iter().any(|it| it.includes(kind)),
-        DomainKind::Zone => all.iter().filter(|it| !it.nodes.is_empty()).count() > 1,
-        kind => kind == DomainKind::Node,
+        LossKind::Zone => all.iter().filter(|it| !it.nodes.is_empty()).count() > 1,
+        kind => kind == LossKind::Node,
     }
 }
 
 /// A required kind of domain that no label names cannot be tried.
-fn untried(kind: DomainKind, all: &[Domain<'_>], options: &LossOptions) -> Option<NotUnderstood> {
-    let is_asked = kind == DomainKind::Node || options.survive.contains(&kind);
+fn untried(kind: LossKind, all: &[LossDomain<'_>], options: &LossOptions) -> Option<NotUnderstood> {
+    let is_asked = kind == LossKind::Node || options.survive.contains(&kind);
     if !is_asked
         || all
             .iter()
@@ -111,9 +111,9 @@ fn untried(kind: DomainKind, all: &[Domain<'_>], options: &LossOptions) -> Optio
         return None;
     }
     let why = match kind {
-        DomainKind::Node => "The dump has no ready node".to_owned(),
-        DomainKind::Spot => "No ready node has a label that marks it as a spot node".to_owned(),
-        DomainKind::Upgrade => "No ready node has a label for its pool".to_owned(),
+        LossKind::Node => "The dump has no ready node".to_owned(),
+        LossKind::Spot => "No ready node has a label that marks it as a spot node".to_owned(),
+        LossKind::Upgrade => "No ready node has a label for its pool".to_owned(),
         kind => format!("No ready node has a label for its {}", kind.word()),
     };
     Some(NotUnderstood::decisive(

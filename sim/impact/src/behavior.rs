@@ -1,8 +1,8 @@
 //! What the controllers and volumes of a dump's pods do after a loss, in the evaluator's terms.
 
-use crate::domain::{Domain, DomainKind};
+use crate::domain::{LossDomain, LossKind};
 use crate::evaluator::{Behavior, CauseKind, Fate, Replacement, VolumeMove};
-use crate::model::{BoundPod, Model};
+use crate::model::{Model, ModelPod};
 use crate::needs::demand;
 use quorate_kubernetes::software::replaces_like_stateful_set;
 use quorate_kubernetes::{JobRetry, OwnerKind};
@@ -49,7 +49,7 @@ pub(crate) fn behaviors(model: &Model<'_>, timers: &Timers, drivers: &[&str]) ->
     model.first_pods.iter().map(of).collect()
 }
 
-fn replacement(pod: &BoundPod<'_>) -> Replacement {
+fn replacement(pod: &ModelPod<'_>) -> Replacement {
     let never = |why: &str| Replacement::Never(why.to_owned());
     let on_deletion = |who: &str| {
         Replacement::OnDeletion(format!(
@@ -99,7 +99,7 @@ fn doubt(model: &Model<'_>, id: usize) -> Option<String> {
 }
 
 /// The place of a pod in a StatefulSet that creates its pods in order, which is the default.
-fn ordinal(pod: &BoundPod<'_>) -> Option<u32> {
+fn ordinal(pod: &ModelPod<'_>) -> Option<u32> {
     pod.owner_kind()
         .filter(|it| **it == OwnerKind::StatefulSet)?;
     let number = pod.name.name.rsplit('-').next()?.parse().ok();
@@ -129,7 +129,7 @@ pub(crate) fn standings(model: &Model<'_>) -> BTreeMap<Pod, Standing> {
 }
 
 /// What keeps a lost pod from recovering because of the other pods of its workload or its platform.
-pub(crate) fn obstacle(model: &Model<'_>, domain: &Domain<'_>, id: usize) -> Option<Fate> {
+pub(crate) fn obstacle(model: &Model<'_>, domain: &LossDomain<'_>, id: usize) -> Option<Fate> {
     let pod = &model.pods[id];
     let siblings = || {
         model.workloads[pod.workload]
@@ -153,14 +153,14 @@ pub(crate) fn obstacle(model: &Model<'_>, domain: &Domain<'_>, id: usize) -> Opt
         }
     }
     let is_fargate = |node: usize| model.nodes[node].is_fargate();
-    if domain.kind < DomainKind::Zone
+    if domain.kind < LossKind::Zone
         || !is_fargate(pod.node)
         || (0..model.nodes.len()).any(|it| !domain.has(it) && is_fargate(it))
     {
         return None;
     }
     Some(match domain.kind {
-        DomainKind::Region => Fate::Never(CauseKind::Unschedulable, "no node is left".to_owned()),
+        LossKind::Region => Fate::Never(CauseKind::Unschedulable, "no node is left".to_owned()),
         _ => Fate::Likely(
             Span::ZERO,
             "the dump shows no Fargate node in another zone".to_owned(),

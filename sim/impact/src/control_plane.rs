@@ -1,6 +1,6 @@
 //! The control plane, if the dump shows it: its timers, and whether it outlasts a loss.
 
-use crate::domain::Domain;
+use crate::domain::LossDomain;
 use crate::evaluator::CauseKind;
 use crate::model::Model;
 use crate::result::{Hit, NotUnderstood};
@@ -40,7 +40,7 @@ impl ControlPlane {
     }
 
     /// What is wrong with it after a loss. Unless that is only not known, nothing replaces pods.
-    pub(crate) fn hit(&self, model: &Model<'_>, lost: &Domain<'_>) -> Option<Hit> {
+    pub(crate) fn hit(&self, model: &Model<'_>, lost: &LossDomain<'_>) -> Option<Hit> {
         let mut own = self
             .servers
             .iter()

@@ -5,10 +5,11 @@ use quorate_kubernetes::Node;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// What a loss takes.
+/// What a loss takes from an existing cluster. Unlike a manifest's failure domains, these follow from node labels, and
+/// include pools and their upgrades.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum DomainKind {
+pub enum LossKind {
     /// The nodes of a pool, which are drained and replaced one after the other.
     Upgrade,
     /// One node.
@@ -25,8 +26,8 @@ pub enum DomainKind {
 
 /// One failure domain.
 #[derive(Clone)]
-pub(crate) struct Domain<'a> {
-    pub(crate) kind: DomainKind,
+pub(crate) struct LossDomain<'a> {
+    pub(crate) kind: LossKind,
     /// `eu-west-1a`.
     pub(crate) label: &'a str,
     /// Its ready nodes, in ascending order.
@@ -35,7 +36,7 @@ pub(crate) struct Domain<'a> {
     pub(crate) is_fault_domain: bool,
 }
 
-impl DomainKind {
+impl LossKind {
     /// All of them, the largest first.
     pub const ALL: [Self; 6] = [
         Self::Region,
@@ -85,7 +86,7 @@ impl DomainKind {
     }
 }
 
-impl Domain<'_> {
+impl LossDomain<'_> {
     pub(crate) fn name(&self) -> String {
         self.kind.loss_name(self.label)
     }
@@ -93,8 +94,8 @@ impl Domain<'_> {
     pub(crate) fn title(&self) -> String {
         let label = self.label;
         match self.kind {
-            DomainKind::Upgrade => format!("pool {label} upgraded"),
-            DomainKind::Spot => "all spot nodes lost".to_owned(),
+            LossKind::Upgrade => format!("pool {label} upgraded"),
+            LossKind::Spot => "all spot nodes lost".to_owned(),
             _ if self.is_fault_domain => format!("fault domain {label} lost"),
             kind => format!("{} {label} lost", kind.word()),
         }
@@ -106,24 +107,24 @@ impl Domain<'_> {
 
     /// Whether it is a real zone with nodes.
     pub(crate) fn is_zone(&self) -> bool {
-        self.kind == DomainKind::Zone && !self.is_fault_domain && !self.nodes.is_empty()
+        self.kind == LossKind::Zone && !self.is_fault_domain && !self.nodes.is_empty()
     }
 }
 
 /// The domains of a kind. A zone may have only a file store.
-pub(crate) fn domains<'a>(model: &Model<'a>, kind: DomainKind) -> Vec<Domain<'a>> {
+pub(crate) fn domains<'a>(model: &Model<'a>, kind: LossKind) -> Vec<LossDomain<'a>> {
     let mut found = BTreeMap::<&str, Vec<usize>>::new();
     for (id, node) in model.nodes.iter().enumerate() {
         if let Some(label) = kind.of(node).filter(|_| node.is_ready) {
             found.entry(label).or_default().push(id);
         }
     }
-    let is_zone = kind == DomainKind::Zone;
+    let is_zone = kind == LossKind::Zone;
     let volumes = model.objects.volumes.values().filter(|_| is_zone);
     for zone in volumes.filter_map(|it| it.zone.as_deref()) {
         found.entry(zone).or_default();
     }
-    let all = found.into_iter().map(|(label, nodes)| Domain {
+    let all = found.into_iter().map(|(label, nodes)| LossDomain {
         kind,
         label,
         is_fault_domain: is_zone && nodes.iter().any(|it| model.nodes[*it].is_in_fault_domain()),

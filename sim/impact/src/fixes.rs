@@ -19,7 +19,7 @@ use candidates::Finder;
 use quorate_kubernetes::Objects;
 use serde::Serialize;
 use std::collections::{BTreeSet, VecDeque};
-use trial::Trials;
+use trial::FixTrials;
 use workload::Candidate;
 
 /// The pods that all trials together may evaluate, which bounds their time.
@@ -79,7 +79,7 @@ pub fn fixes(objects: &Objects, options: &LossOptions, found: &Assessment) -> Ve
     let mut open: Vec<Open> = open.collect();
     if open.iter().any(|it| !it.candidates.is_empty()) {
         let limit = (EFFORT / found.pods.max(1)).clamp(FEWEST_TRIALS, MOST_TRIALS);
-        search(&mut open, Trials::new(objects, options, found), limit);
+        search(&mut open, FixTrials::new(objects, options, found), limit);
     }
     for untried in open.iter_mut().filter(|it| !it.candidates.is_empty()) {
         untried.fix.summary = "The search for a patch reached its limit. Fix or ignore other workloads, and run the check again.".to_owned();
@@ -87,7 +87,7 @@ pub fn fixes(objects: &Objects, options: &LossOptions, found: &Assessment) -> Ve
     open.into_iter().map(|it| it.fix).collect()
 }
 
-fn search(open: &mut [Open], mut trials: Trials<'_>, mut limit: usize) {
+fn search(open: &mut [Open], mut trials: FixTrials<'_>, mut limit: usize) {
     let all = Vec::from_iter(0..open.len());
     let is_small = open.iter().map(|it| it.candidates.len()).sum::<usize>() <= limit;
     let size = if is_small { 1 } else { all.len() };

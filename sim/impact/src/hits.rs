@@ -1,7 +1,7 @@
 //! Turns the fates of pods into what a loss does to workloads.
 
 use crate::control_plane::CONTROL_PLANE;
-use crate::domain::Domain;
+use crate::domain::LossDomain;
 use crate::evaluator::{CauseKind, Fate, Outcome};
 use crate::model::Model;
 use crate::needs::{Need, Needs};
@@ -171,7 +171,7 @@ impl<'m, 'a> Subjects<'m, 'a> {
 
 impl LossResult {
     /// A loss that hits nothing.
-    pub(crate) fn harmless(domain: &Domain<'_>, seed: u64) -> Self {
+    pub(crate) fn harmless(domain: &LossDomain<'_>, seed: u64) -> Self {
         Self {
             name: domain.name(),
             title: domain.title(),

@@ -4,7 +4,7 @@
 use crate::behavior::{behaviors, obstacle, ordinals, standings};
 use crate::cloud::{controller_pods, growing_pools, is_in_cloud};
 use crate::control_plane::ControlPlane;
-use crate::domain::Domain;
+use crate::domain::LossDomain;
 use crate::evaluator::{CauseKind, Evaluator, Loss, Outcome, Replacement};
 use crate::hits::{Subjects, note_other};
 use crate::model::Model;
@@ -88,7 +88,7 @@ impl<'m, 'a> Judge<'m, 'a> {
     }
 
     /// The worst result of a loss. Nodes in Azure's fault domains may be in any zone.
-    pub(crate) fn lose(&self, cluster: &mut Cluster, domain: &Domain<'_>) -> LossResult {
+    pub(crate) fn lose(&self, cluster: &mut Cluster, domain: &LossDomain<'_>) -> LossResult {
         let mut result = self.lose_exactly(cluster, domain);
         if !domain.is_zone() {
             return result;
@@ -96,7 +96,7 @@ impl<'m, 'a> Judge<'m, 'a> {
         let nodes = self.model.nodes.iter().enumerate();
         let nodes = nodes
             .filter(|(id, node)| domain.has(*id) || node.is_ready && node.is_in_fault_domain());
-        let wider = Domain {
+        let wider = LossDomain {
             nodes: nodes.map(|it| it.0).collect(),
             ..domain.clone()
         };
@@ -119,7 +119,7 @@ impl<'m, 'a> Judge<'m, 'a> {
         result
     }
 
-    fn lose_exactly(&self, cluster: &mut Cluster, domain: &Domain<'_>) -> LossResult {
+    fn lose_exactly(&self, cluster: &mut Cluster, domain: &LossDomain<'_>) -> LossResult {
         let (model, timers, name) = (self.model, &self.evaluator.timers, domain.name());
         let mut pods: Vec<usize> = domain
             .nodes
@@ -208,7 +208,7 @@ impl<'m, 'a> Judge<'m, 'a> {
     fn always_fit(
         &self,
         cluster: &mut Cluster,
-        domain: &Domain<'_>,
+        domain: &LossDomain<'_>,
         decisive: &[usize],
         lost: &[usize],
     ) -> bool {
@@ -233,7 +233,7 @@ impl<'m, 'a> Judge<'m, 'a> {
     fn worst_run(
         &self,
         cluster: &mut Cluster,
-        domain: &Domain<'_>,
+        domain: &LossDomain<'_>,
         loss: &mut Loss<'_>,
         has_one_result: bool,
     ) -> LossResult {
@@ -269,7 +269,7 @@ impl<'m, 'a> Judge<'m, 'a> {
     fn deletions(
         &self,
         cluster: &mut Cluster,
-        domain: &Domain<'_>,
+        domain: &LossDomain<'_>,
         kept: &Loss<'_>,
     ) -> BTreeMap<usize, Span> {
         let deletes_all = self.options.lost_nodes == Some(LostNodes::Deleted);
@@ -294,7 +294,7 @@ impl<'m, 'a> Judge<'m, 'a> {
     fn run(
         &self,
         cluster: &mut Cluster,
-        domain: &Domain<'_>,
+        domain: &LossDomain<'_>,
         loss: &Loss<'_>,
     ) -> (LossResult, bool) {
         cluster.trial_with_new_nodes(|cluster| {
@@ -306,7 +306,7 @@ impl<'m, 'a> Judge<'m, 'a> {
         })
     }
 
-    fn result(&self, domain: &Domain<'_>, loss: &Loss<'_>, outcome: &Outcome) -> LossResult {
+    fn result(&self, domain: &LossDomain<'_>, loss: &Loss<'_>, outcome: &Outcome) -> LossResult {
         let lost_hooks = self.hooks.iter().filter(|it| it.is_lost(outcome));
         let mut result = LossResult {
             waiting: self.subjects.waiting(outcome),

@@ -36,7 +36,7 @@ pub use assess::assess;
 pub use baseline::{
     Baseline, BaselineError, Comparison, GateFinding, GateScope, Harm, NOT_UNDERSTOOD,
 };
-pub use domain::DomainKind;
+pub use domain::LossKind;
 pub use evaluator::CauseKind;
 pub use fixes::{Fix, Patch, fixes};
 pub use options::LossOptions;

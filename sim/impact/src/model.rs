@@ -23,18 +23,18 @@ pub(crate) struct Model<'a> {
     pub(crate) objects: &'a Objects,
     pub(crate) nodes: Vec<&'a Node>,
     /// Those that take room, in the order of their names.
-    pub(crate) pods: Vec<BoundPod<'a>>,
+    pub(crate) pods: Vec<ModelPod<'a>>,
     pub(crate) pods_on: Vec<Vec<usize>>,
     /// By the scheduler's number of the template.
     pub(crate) specs: Vec<PodSpec>,
     /// The first pod of each template.
     pub(crate) first_pods: Vec<usize>,
-    pub(crate) workloads: Vec<Workload<'a>>,
+    pub(crate) workloads: Vec<ModelWorkload<'a>>,
     /// Pods by namespace and label.
     labelled: BTreeMap<(&'a str, &'a str, &'a str), Vec<usize>>,
 }
 
-pub(crate) struct BoundPod<'a> {
+pub(crate) struct ModelPod<'a> {
     pub(crate) name: &'a Name,
     pub(crate) object: &'a Pod,
     pub(crate) node: usize,
@@ -46,7 +46,7 @@ pub(crate) struct BoundPod<'a> {
     pub(crate) controller: Option<&'a Controller>,
 }
 
-pub(crate) struct Workload<'a> {
+pub(crate) struct ModelWorkload<'a> {
     /// `Deployment shop/web`.
     pub(crate) title: String,
     pub(crate) name: Name,
@@ -99,7 +99,8 @@ impl<'a> Model<'a> {
         for (name, pod) in objects.pods.iter().filter(|(_, pod)| !pod.has_ended) {
             let (controller, key) = owners(objects, name, pod);
             let workload = *workloads.entry(key).or_insert_with_key(|key| {
-                self.workloads.push(Workload::of(objects, key, pod.line));
+                self.workloads
+                    .push(ModelWorkload::of(objects, key, pod.line));
                 self.workloads.len() - 1
             });
             let Some(node) = pod.node.as_ref().and_then(|it| nodes.get(it)).copied() else {
@@ -130,7 +131,7 @@ impl<'a> Model<'a> {
             }
             self.workloads[workload].pods.push(id);
             self.pods_on[node].push(id);
-            self.pods.push(BoundPod {
+            self.pods.push(ModelPod {
                 name,
                 object: pod,
                 node,
@@ -232,7 +233,7 @@ impl<'a> Model<'a> {
     }
 }
 
-impl BoundPod<'_> {
+impl ModelPod<'_> {
     pub(crate) fn owner_kind(&self) -> Option<&OwnerKind> {
         self.object.owner.as_ref().map(|owner| &owner.kind)
     }
@@ -268,7 +269,7 @@ pub(crate) fn owners<'a>(
     (controller, top)
 }
 
-impl<'a> Workload<'a> {
+impl<'a> ModelWorkload<'a> {
     fn of(objects: &'a Objects, (kind, name): &WorkloadKey, line: usize) -> Self {
         let object = kind
             .clone()

@@ -20,7 +20,7 @@ use crate::model::Model;
 use crate::notes::some_of;
 use crate::options::LossOptions;
 use group::Groups;
-use outage::Rule;
+use outage::OutageRule;
 use patterns::Ignored;
 use std::collections::BTreeSet;
 
@@ -84,7 +84,7 @@ impl Needs {
     }
 
     fn add(&mut self, need: Need) {
-        if matches!(need.rule, Rule::Unmet(_)) {
+        if matches!(need.rule, OutageRule::Unmet(_)) {
             self.always.push(self.all.len());
         }
         for pod in &need.pods {

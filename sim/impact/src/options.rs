@@ -1,8 +1,9 @@
 //! What a user asks of a cluster.
 
-use crate::domain::DomainKind;
+use crate::domain::LossKind;
 use crate::result::LostNodes;
 use quorate_kubernetes::software::Requirements;
+use quorate_manifest::manifest::Resilience;
 use quorate_manifest::time::Span;
 use std::ops::RangeInclusive;
 
@@ -10,7 +11,7 @@ use std::ops::RangeInclusive;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LossOptions {
     /// What it has to survive; if empty, a node, and a zone if it has several.
-    pub survive: Vec<DomainKind>,
+    pub survive: Vec<LossKind>,
     /// How soon everything has to be back.
     pub rto: Span,
     /// The seeds of the scheduler's choices; at least one.
@@ -33,7 +34,7 @@ impl Default for LossOptions {
     fn default() -> Self {
         Self {
             survive: Vec::new(),
-            rto: Span::from_secs(600),
+            rto: Resilience::DEFAULT_RTO,
             seeds: 1..=1,
             ignored: Vec::new(),
             only: Vec::new(),

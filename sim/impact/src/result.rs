@@ -1,6 +1,6 @@
 //! The results, as JSON shows them.
 
-use crate::domain::DomainKind;
+use crate::domain::LossKind;
 use crate::evaluator::CauseKind;
 use serde::Serialize;
 
@@ -83,7 +83,7 @@ pub struct LossResult {
     /// For people: `zone eu-west-1a lost`.
     pub title: String,
     /// What is lost.
-    pub kind: DomainKind,
+    pub kind: LossKind,
     /// The cluster has to survive it.
     pub required: bool,
     /// That of its worst hit.

@@ -3,7 +3,7 @@
 
 use crate::behavior::obstacle;
 use crate::cloud::twin;
-use crate::domain::Domain;
+use crate::domain::LossDomain;
 use crate::evaluator::{CauseKind, Fate, Loss, Outcome, Replacement};
 use crate::judge::Judge;
 use crate::needs::demand;
@@ -60,7 +60,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
         }
     }
 
-    pub(crate) fn of(&self, cluster: &mut Cluster, pool: &Domain<'_>) -> LossResult {
+    pub(crate) fn of(&self, cluster: &mut Cluster, pool: &LossDomain<'_>) -> LossResult {
         let (model, subjects) = (self.judge.model, &self.judge.subjects);
         let mut result = LossResult::harmless(pool, *self.judge.options.seeds.start());
         let (mut hits, mut lasting, mut stranded) =
@@ -141,7 +141,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
     fn drain(
         &self,
         cluster: &mut Cluster,
-        pool: &Domain<'_>,
+        pool: &LossDomain<'_>,
         node: usize,
         pods: &[usize],
     ) -> Outcome {
@@ -178,7 +178,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
     }
 
     /// The budgets that allow no eviction, now or after some of their pods have stayed down.
-    fn blocking_budgets(&self, pool: &Domain<'_>, lasting: &Outcome) -> Vec<Hit> {
+    fn blocking_budgets(&self, pool: &LossDomain<'_>, lasting: &Outcome) -> Vec<Hit> {
         let model = self.judge.model;
         let blocked: BTreeMap<&str, &BlockedDrain> =
             self.blocked.iter().map(|it| (&*it.budget, it)).collect();

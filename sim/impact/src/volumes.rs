@@ -1,18 +1,18 @@
 //! The volumes of a dump that a loss takes, or may take, out of reach.
 
-use crate::domain::{Domain, DomainKind};
+use crate::domain::{LossDomain, LossKind};
 use crate::evaluator::{CauseKind, Fate, Outcome};
 use crate::model::Model;
 use quorate_placement::{Cluster, NodeState, Pod};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The pods that mount a file store in a lost zone, wherever they run.
-pub(crate) fn without_file_store(model: &Model<'_>, domain: &Domain<'_>) -> Vec<(Pod, Fate)> {
-    if domain.kind < DomainKind::Zone {
+pub(crate) fn without_file_store(model: &Model<'_>, domain: &LossDomain<'_>) -> Vec<(Pod, Fate)> {
+    if domain.kind < LossKind::Zone {
         return Vec::new();
     }
     let is_lost = |zone: &str| match domain.kind {
-        DomainKind::Region => zone.rsplit_once('-').is_some_and(|it| it.0 == domain.label),
+        LossKind::Region => zone.rsplit_once('-').is_some_and(|it| it.0 == domain.label),
         _ => zone == domain.label,
     };
     let pods = (0..model.pods.len()).filter_map(|id| {

@@ -22,7 +22,7 @@ pub use trial::{FailurePlayer, SuiteTrial};
 use crate::data::{Currency, PlanningData};
 use crate::design::Design;
 use crate::objectives::ObjectiveResult;
-use crate::report::ReportProgress;
+use crate::progress::ReportProgress;
 use crate::simulated_losses::SimulatedLoss;
 use quorate_manifest::manifest::Manifest;
 use schemars::JsonSchema;

@@ -11,7 +11,6 @@ mod assumed_values;
 mod claim;
 mod gamma;
 mod incidents;
-mod needs;
 mod rates;
 mod result;
 mod section;

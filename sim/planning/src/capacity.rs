@@ -6,14 +6,13 @@
 mod burst;
 mod growth;
 mod headroom;
-mod node_losses;
 mod section;
 mod traffic;
 
 #[cfg(test)]
 mod tests;
 
-pub use burst::{Burst, GrowingPool};
+pub use burst::{Burst, BurstPool};
 pub use growth::{FACTOR_MAX_PERCENT, Growth, GrowthLimit, MONTHS_MAX};
 pub use headroom::{Headroom, LargestPod};
 pub use traffic::TrafficShortfall;

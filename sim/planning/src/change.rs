@@ -5,6 +5,7 @@
 //! `plan_risk` follows etcd's members along the steps, and `data` the volumes; `simulated` carries the
 //! plan out in the simulated world with live traffic.
 
+mod cells;
 mod data;
 mod data_section;
 mod kept_volumes;
@@ -24,9 +25,10 @@ use crate::availability;
 use crate::data::{Currency, MONTH_HOURS, PlanningData};
 use crate::design::Design;
 use crate::price::{PriceOptions, missing_in_either, normal_month};
-use crate::report::ReportProgress;
+use crate::progress::ReportProgress;
 use planned::{PlannedChange, planned_change};
 use quorate_manifest::manifest::Manifest;
+use quorate_manifest::time::Span;
 use quorate_model::topology::MeshFull;
 use quorate_reconcile::plan::{Reversibility, critical_path};
 use schemars::JsonSchema;
@@ -190,7 +192,7 @@ pub fn forecast_change(
         missing_prices: missing_in_either([&old_month, &new_month]),
         currency,
         unpriced: unpriced.0.max(unpriced.1),
-        simulated: simulated::simulate_change((old, new), volumes.copy_minutes, seeds, progress),
+        simulated: simulated::simulate_change(old, new, volumes.copy_minutes, seeds, progress),
         data: volumes,
     })
 }
@@ -202,4 +204,8 @@ fn rates(designs: &[&Design], data: &PlanningData) -> Vec<Vec<f64>> {
         events.iter().map(|event| event.rate.per_year).collect()
     };
     designs.iter().map(of).collect()
+}
+
+fn minutes(span: Span) -> f64 {
+    span.0 as f64 / 60e9
 }

@@ -17,6 +17,7 @@ pub mod objectives;
 pub mod opening;
 pub mod placement;
 pub mod price;
+pub mod progress;
 pub mod recovery;
 pub mod reliability;
 pub mod report;

@@ -18,7 +18,8 @@ mod solve;
 
 pub use bounds::{Interval, bounds};
 pub use cut_sets::{CutSet, CutSets};
-pub use forest::{DiagramForest, DiagramTooLarge};
+pub use diagram::DiagramTooLarge;
+pub use forest::DiagramForest;
 pub use outage_lengths::{MixturePart, OutageLengths};
 pub use solve::{EventImportance, ExactSolution, FailureSystem, SolverLimits, SolverResult};
 

@@ -15,6 +15,7 @@ use crate::distance::{DistanceCosts, distance};
 use crate::failures::{FailureTable, failure_table};
 use crate::objectives::{self, ObjectiveResult};
 use crate::price::{DesignPrice, PriceOptions, price};
+use crate::progress::ReportProgress;
 use crate::simulated_losses::{IntactCluster, SimulatedLoss, simulate_loss};
 use domain_map::failure_domain_map;
 pub use opening::LossesToRecord;
@@ -100,9 +101,6 @@ pub fn schema() -> serde_json::Value {
     schema.insert("title".to_owned(), "Quorate planning report".into());
     schema.into()
 }
-
-/// Told about progress: the current part, and how much of it is done.
-pub type ReportProgress<'a> = dyn FnMut(&str, usize, usize) + 'a;
 
 /// Makes a report.
 ///

@@ -4,13 +4,12 @@
 //! are measured. Clients use every entry point and workload. The orchestrator repairs nothing
 //! meanwhile, because the failure table counts without it, too.
 
-mod answers;
+mod responses;
 mod volumes;
 
 use crate::design::Design;
 use crate::failures::LossRow;
 use crate::failures::impact::ImpactLevel;
-use answers::expected_answers;
 use quorate_chaos::outcome::{RunOutcome, Verdict};
 use quorate_chaos::run::{PreparedScenario, StartedWorld, find_outcome};
 use quorate_chaos::scenario::{Scenario, ScenarioMeasure};
@@ -18,6 +17,7 @@ use quorate_chaos::suite::outage_faults;
 use quorate_manifest::manifest::{LbKind, Manifest, NodePool};
 use quorate_manifest::text::count_text;
 use quorate_model::domains::{DomainKind, FailureDomain};
+use responses::expected_answers;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Value, json};

@@ -40,7 +40,7 @@ pub struct RecordedMachine {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ClusterFact {
     /// The state of a machine.
-    Machine(EndpointId, MachineState),
+    Machine(EndpointId, RecordedMachineState),
     /// A machine has a member of etcd.
     Member(EndpointId, MemberState),
     /// A machine forwards a role of a load balancer.
@@ -82,7 +82,7 @@ pub enum ClusterFact {
 
 /// The true state of a machine, with what Kubernetes knows of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum MachineState {
+pub enum RecordedMachineState {
     /// It runs, and is a Ready node or a load balancer.
     Works,
     /// It runs, and has no work yet or any more.

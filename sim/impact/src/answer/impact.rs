@@ -2,7 +2,7 @@
 
 use super::Check;
 use crate::control_plane::CONTROL_PLANE;
-use crate::domain::DomainKind;
+use crate::domain::LossKind;
 use crate::fixes::Fix;
 use crate::result::{Assessment, Hit, LossResult, LossVerdict, OtherResult, WaitingPods};
 use serde::Serialize;
@@ -25,7 +25,7 @@ pub struct WorkloadAnswer<'a> {
 #[derive(Debug, Serialize)]
 pub struct Impact<'a> {
     /// What is lost.
-    pub kind: DomainKind,
+    pub kind: LossKind,
     /// Whether the workload is back in time.
     pub verdict: LossVerdict,
     /// Where the workload stands in the input, or 0.
@@ -52,7 +52,7 @@ pub struct Impact<'a> {
 
 /// How much attention an impact needs. The most is the greatest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Standing {
+pub(super) enum Urgency {
     NotRequired,
     Survives,
     /// It survives with fewer pods than before, or only if the cloud treats lost Nodes as assumed.
@@ -115,26 +115,26 @@ impl<'a> Impact<'a> {
         }
     }
 
-    pub(super) fn standing(&self) -> Standing {
+    pub(super) fn urgency(&self) -> Urgency {
         let fails_otherwise = self
             .otherwise
             .is_some_and(|it| it.verdict != LossVerdict::Holds);
         match self.verdict {
-            _ if !self.required => Standing::NotRequired,
-            _ if self.accepted.is_some() => Standing::Accepted,
-            LossVerdict::DoesNotHold => Standing::Fails,
-            LossVerdict::NotJudged => Standing::Unknown,
+            _ if !self.required => Urgency::NotRequired,
+            _ if self.accepted.is_some() => Urgency::Accepted,
+            LossVerdict::DoesNotHold => Urgency::Fails,
+            LossVerdict::NotJudged => Urgency::Unknown,
             LossVerdict::Holds if self.pods_at_end < self.pods || fails_otherwise => {
-                Standing::Fragile
+                Urgency::Fragile
             }
-            LossVerdict::Holds => Standing::Survives,
+            LossVerdict::Holds => Urgency::Survives,
         }
     }
 
     /// Whether it makes the check fail.
     #[must_use]
     pub fn fails_check(&self) -> bool {
-        self.standing() >= Standing::Unknown
+        self.urgency() >= Urgency::Unknown
     }
 
     /// Of two equal outages, the one that a smaller failure causes is worse, because it is more likely.
@@ -143,7 +143,7 @@ impl<'a> Impact<'a> {
         let other = self.otherwise.map_or(self.verdict, |it| it.verdict);
         let missing = self.pods.saturating_sub(self.pods_at_end) * 100 / self.pods.max(1);
         (
-            self.standing(),
+            self.urgency(),
             self.verdict,
             self.without_failure,
             seconds,
@@ -190,7 +190,7 @@ pub(super) fn by_workload<'a>(
     // Without a control plane no pod is replaced, so that comes first.
     workloads.sort_by_key(|it| {
         Reverse((
-            it.worst().standing(),
+            it.worst().urgency(),
             it.subject == CONTROL_PLANE,
             it.worst().severity(),
         ))
@@ -200,7 +200,7 @@ pub(super) fn by_workload<'a>(
 
 fn merged(mut impacts: Vec<Impact<'_>>) -> Vec<Impact<'_>> {
     impacts.sort_by_key(|it| Reverse(it.severity()));
-    let key = |it: &Impact<'_>| (it.kind, it.verdict, it.standing());
+    let key = |it: &Impact<'_>| (it.kind, it.verdict, it.urgency());
     let mut all: Vec<Impact<'_>> = Vec::new();
     for impact in impacts {
         match all.iter_mut().find(|it| key(it) == key(&impact)) {

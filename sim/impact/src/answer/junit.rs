@@ -2,30 +2,33 @@
 
 use super::{Answer, Impact, WorkloadAnswer};
 use crate::baseline::NOT_UNDERSTOOD;
-use crate::domain::DomainKind;
+use crate::domain::LossKind;
 use crate::result::{LossResult, LossVerdict};
-use quick_xml::escape::escape;
-use quorate_manifest::text::plain;
+use quorate_pages::junit::{JunitCase, JunitLayout, JunitResult, JunitSuite, junit_xml};
 
-const FAILURE: &str = "failure";
-const ERROR: &str = "error";
-const SKIPPED: &str = "skipped";
-
-struct Case<'a> {
-    class: &'static str,
-    name: &'a str,
-    /// The element of a case that does not pass.
-    element: Option<&'static str>,
-    /// The first is its message.
-    lines: Vec<String>,
+/// The first line becomes the message. A skipped case has no further details.
+fn case(class: &str, name: &str, result: JunitResult, mut lines: Vec<String>) -> JunitCase {
+    let message = lines.first().cloned().unwrap_or_default();
+    if result == JunitResult::Skipped {
+        lines.clear();
+    }
+    JunitCase {
+        class: class.to_owned(),
+        name: name.to_owned(),
+        properties: Vec::new(),
+        result,
+        kind: None,
+        message,
+        lines,
+    }
 }
 
-fn element(verdict: LossVerdict, fails_check: bool) -> Option<&'static str> {
+fn junit_result(verdict: LossVerdict, fails_check: bool) -> JunitResult {
     match (verdict, fails_check) {
-        (LossVerdict::Holds, _) => None,
-        (_, false) => Some(SKIPPED),
-        (LossVerdict::NotJudged, true) => Some(ERROR),
-        (LossVerdict::DoesNotHold, true) => Some(FAILURE),
+        (LossVerdict::Holds, _) => JunitResult::Passed,
+        (_, false) => JunitResult::Skipped,
+        (LossVerdict::NotJudged, true) => JunitResult::Error,
+        (LossVerdict::DoesNotHold, true) => JunitResult::Failed,
     }
 }
 
@@ -36,7 +39,7 @@ fn with_reason(text: &str, reason: Option<&str>) -> String {
     }
 }
 
-fn loss_case<'a>(answer: &Answer<'_>, loss: &'a LossResult) -> Case<'a> {
+fn loss_case(answer: &Answer<'_>, loss: &LossResult) -> JunitCase {
     let hits = loss
         .hits
         .iter()
@@ -45,20 +48,17 @@ fn loss_case<'a>(answer: &Answer<'_>, loss: &'a LossResult) -> Case<'a> {
         .map(|hit| (hit, answer.check.accepts_hit(loss, hit)))
         .collect();
     hits.sort_by_key(|(_, reason)| reason.is_some());
-    Case {
-        class: loss.kind.word(),
-        name: &loss.title,
-        element: hits
-            .first()
-            .and_then(|(hit, reason)| element(hit.verdict, loss.required && reason.is_none())),
-        lines: hits
-            .iter()
-            .map(|(hit, reason)| with_reason(&hit.cause, *reason))
-            .collect(),
-    }
+    let result = hits.first().map_or(JunitResult::Passed, |(hit, reason)| {
+        junit_result(hit.verdict, loss.required && reason.is_none())
+    });
+    let lines = hits
+        .iter()
+        .map(|(hit, reason)| with_reason(&hit.cause, *reason))
+        .collect();
+    case(loss.kind.word(), &loss.title, result, lines)
 }
 
-fn workload_case<'a>(workload: &WorkloadAnswer<'a>, kind: DomainKind) -> Option<Case<'a>> {
+fn workload_case(workload: &WorkloadAnswer<'_>, kind: LossKind) -> Option<JunitCase> {
     let impacts = || {
         workload
             .impacts
@@ -71,12 +71,9 @@ fn workload_case<'a>(workload: &WorkloadAnswer<'a>, kind: DomainKind) -> Option<
         .advice()
         .into_iter()
         .filter(|_| worst.verdict == LossVerdict::DoesNotHold);
-    Some(Case {
-        class: kind.word(),
-        name: workload.subject,
-        element: element(worst.verdict, worst.fails_check()),
-        lines: impacts().map(text).chain(advice).collect(),
-    })
+    let result = junit_result(worst.verdict, worst.fails_check());
+    let lines = impacts().map(text).chain(advice).collect();
+    Some(case(kind.word(), workload.subject, result, lines))
 }
 
 /// The answer as JUnit XML. Ends with a line break.
@@ -86,52 +83,21 @@ pub fn junit(answer: &Answer<'_>) -> String {
     let workloads = answer
         .workloads
         .iter()
-        .flat_map(|it| DomainKind::ALL.map(|kind| workload_case(it, kind)));
-    let unknowns = answer.found.unknowns.iter().map(|it| Case {
-        class: NOT_UNDERSTOOD,
-        name: &it.subject,
-        element: element(LossVerdict::NotJudged, answer.check.fails_on(it)),
-        lines: vec![with_reason(&it.why, answer.check.accepts_unknown(it))],
+        .flat_map(|it| LossKind::ALL.map(|kind| workload_case(it, kind)));
+    let unknowns = answer.found.unknowns.iter().map(|it| {
+        let result = junit_result(LossVerdict::NotJudged, answer.check.fails_on(it));
+        let lines = vec![with_reason(&it.why, answer.check.accepts_unknown(it))];
+        case(NOT_UNDERSTOOD, &it.subject, result, lines)
     });
-    let suites: [(&str, Vec<Case<'_>>); 3] = [
+    let suites: [(&str, Vec<JunitCase>); 3] = [
         ("losses", losses.collect()),
         ("workloads", workloads.flatten().collect()),
         ("unknowns", unknowns.collect()),
     ];
-    let all = counts(suites.iter().flat_map(|it| &it.1));
-    let mut lines = vec![
-        r#"<?xml version="1.0" encoding="UTF-8"?>"#.to_owned(),
-        format!(r#"<testsuites name="quorate chaos" {all}>"#),
-    ];
-    for (name, cases) in suites.iter().filter(|it| !it.1.is_empty()) {
-        lines.push(format!(
-            r#"  <testsuite name="{name}" {}>"#,
-            counts(cases.iter())
-        ));
-        lines.extend(cases.iter().map(case_text));
-        lines.push("  </testsuite>".to_owned());
-    }
-    lines.join("\n") + "\n</testsuites>\n"
-}
-
-fn counts<'a>(cases: impl Iterator<Item = &'a Case<'a>>) -> String {
-    let elements: Vec<_> = cases.map(|it| it.element).collect();
-    let count = |name| elements.iter().filter(|it| **it == Some(name)).count();
-    let [failures, errors, skipped] = [FAILURE, ERROR, SKIPPED].map(count);
-    let tests = elements.len();
-    format!(r#"tests="{tests}" failures="{failures}" errors="{errors}" skipped="{skipped}""#)
-}
-
-fn case_text(case: &Case<'_>) -> String {
-    let text = |text: &str| escape(plain(text)).into_owned();
-    let lines: Vec<String> = case.lines.iter().map(|it| text(it)).collect();
-    let body = lines.join("\n");
-    let result = match (case.element, lines.first()) {
-        (_, None) => String::new(),
-        (Some(SKIPPED), Some(message)) => format!(r#"<{SKIPPED} message="{message}"/>"#),
-        (Some(tag), Some(message)) => format!(r#"<{tag} message="{message}">{body}</{tag}>"#),
-        (None, Some(_)) => format!("<system-out>{body}</system-out>"),
-    };
-    let (class, name) = (case.class, text(case.name));
-    format!(r#"    <testcase classname="{class}" name="{name}">{result}</testcase>"#)
+    let suites = suites.into_iter().filter(|(_, cases)| !cases.is_empty());
+    let suites = suites.map(|(name, cases)| JunitSuite {
+        name: name.to_owned(),
+        cases,
+    });
+    junit_xml(&suites.collect::<Vec<_>>(), JunitLayout::LinePerCase)
 }

@@ -1,10 +1,10 @@
 //! The beginning of the web page: three large figures, the first fixes, and the picture.
 
 use super::Answer;
-use super::impact::Standing;
+use super::impact::Urgency;
 use super::picture::runs;
 use super::words::{cautions, other_case, remedy, tone};
-use crate::domain::DomainKind;
+use crate::domain::LossKind;
 use crate::result::{Assessment, LossVerdict, OtherResult};
 use quorate_manifest::text::count_text;
 use quorate_manifest::time::Span;
@@ -21,8 +21,8 @@ pub fn opening(answer: &Answer<'_>) -> PageOpening {
     let steps = answer.failing().take(STEPS).map(|workload| {
         let (subject, impact) = (workload.subject, workload.worst());
         let failure = match impact.kind {
-            DomainKind::Spot => "the loss of all spot nodes".to_owned(),
-            DomainKind::Upgrade => "a rolling upgrade".to_owned(),
+            LossKind::Spot => "the loss of all spot nodes".to_owned(),
+            LossKind::Upgrade => "a rolling upgrade".to_owned(),
             kind => format!("the loss of a {}", kind.word()),
         };
         FirstStep {
@@ -51,7 +51,7 @@ pub fn opening(answer: &Answer<'_>) -> PageOpening {
     let runs = runs(found);
     PageOpening {
         answers: vec![survival(found), downtime(found), at_risk(answer)],
-        objectives: DomainKind::ALL
+        objectives: LossKind::ALL
             .into_iter()
             .filter_map(|kind| of_kind(found, kind))
             .collect(),
@@ -129,10 +129,10 @@ fn at_risk(answer: &Answer<'_>) -> PageAnswer {
         .count();
     let counts = [
         (patched, "with a patch that Quorate has tried"),
-        (answer.count(Standing::Unknown), "with an unknown verdict"),
-        (answer.count(Standing::Accepted), "accepted by the baseline"),
+        (answer.count(Urgency::Unknown), "with an unknown verdict"),
+        (answer.count(Urgency::Accepted), "accepted by the baseline"),
         (
-            answer.count(Standing::Fragile),
+            answer.count(Urgency::Fragile),
             "surviving with fewer pods, or only if lost Nodes are deleted",
         ),
     ];
@@ -148,7 +148,7 @@ fn at_risk(answer: &Answer<'_>) -> PageAnswer {
 }
 
 /// `zone: 1 of 3 survived`.
-fn of_kind(found: &Assessment, kind: DomainKind) -> Option<TableCell> {
+fn of_kind(found: &Assessment, kind: LossKind) -> Option<TableCell> {
     let losses = || found.losses.iter().filter(|it| it.kind == kind);
     let worst = losses().max_by_key(|it| (it.required, it.verdict))?;
     let survived = losses()

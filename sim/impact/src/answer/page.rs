@@ -1,6 +1,6 @@
 //! All results as a page.
 
-use super::impact::Standing;
+use super::impact::Urgency;
 use super::tables::{WorkloadRow, failure_table, other_case_note, workload_sheet, workload_table};
 use super::words::{headline, size, tally, tone, unknown_names};
 use super::{Answer, WorkloadAnswer};
@@ -102,7 +102,7 @@ fn workloads(answer: &Answer<'_>, purpose: PageUse) -> PageSection {
         })
     });
     let mut rows: Vec<_> = rows.collect();
-    rows.sort_by_key(|it| std::cmp::Reverse(it.impact.standing()));
+    rows.sort_by_key(|it| std::cmp::Reverse(it.impact.urgency()));
     let key = "Each row has the worst failure of its kind, and (+2) stands for two more with the same verdict.";
     let mut blocks = match purpose {
         PageUse::Sheets => vec![PageBlock::Table(workload_sheet(&rows))],
@@ -127,7 +127,7 @@ fn fixes(answer: &Answer<'_>, purpose: PageUse) -> PageSection {
     let all: Vec<_> = answer
         .workloads
         .iter()
-        .filter(|it| it.worst().standing() >= Standing::Accepted)
+        .filter(|it| it.worst().urgency() >= Urgency::Accepted)
         .collect();
     let patched = all.iter().filter(|it| !it.commands().is_empty()).count();
     let lead = match all.len() {
@@ -162,7 +162,7 @@ pub(super) fn fix_blocks(workloads: &[&WorkloadAnswer<'_>], most: usize) -> Vec<
         let impacts = workload
             .impacts
             .iter()
-            .filter(|it| it.standing() >= Standing::Accepted);
+            .filter(|it| it.urgency() >= Urgency::Accepted);
         let texts = impacts
             .map(|it| it.description())
             .chain(workload.fix.map(|_| workload.fix_text()));

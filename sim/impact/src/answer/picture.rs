@@ -4,7 +4,7 @@ mod boxes;
 
 use super::tables::{groups, verdict_cell};
 use super::words::{recovery, short};
-use crate::domain::DomainKind;
+use crate::domain::LossKind;
 use crate::result::{Assessment, Hit, LossResult, LossVerdict};
 use boxes::{Boxes, boxes};
 use quorate_manifest::text::count_text;
@@ -30,7 +30,7 @@ pub(super) fn runs(found: &Assessment) -> Vec<PictureRun> {
     losses.retain(|(_, loss)| {
         let count = counts.entry(loss.kind).or_insert(0);
         *count += 1;
-        *count <= RUNS && loss.kind != DomainKind::Upgrade
+        *count <= RUNS && loss.kind != LossKind::Upgrade
     });
     losses.sort_by_key(|(_, loss)| !loss.required);
     let runs = losses

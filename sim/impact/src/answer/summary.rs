@@ -1,6 +1,6 @@
 //! What a terminal shows without `--full`: the verdict, the worst workloads, and their fixes.
 
-use super::impact::Standing;
+use super::impact::Urgency;
 use super::tables::{WorkloadRow, impact_cell, other_case_note, workload_table};
 use super::words::{cautions, headline, remedy, short, size, tally};
 use super::{Answer, WorkloadAnswer};
@@ -103,18 +103,18 @@ fn within(answer: &Answer<'_>, room: Room) -> Summary {
 /// A row for each workload that a required failure affects. With a baseline, only for those that fail the check.
 pub(super) fn worst_workloads(answer: &Answer<'_>, most: usize) -> Vec<PageBlock> {
     let least = match answer.check.baseline.is_used() {
-        true => Standing::Unknown,
-        false => Standing::Survives,
+        true => Urgency::Unknown,
+        false => Urgency::Survives,
     };
     let all = &answer.workloads;
-    let all = &all[..all.partition_point(|it| it.worst().standing() >= least)];
+    let all = &all[..all.partition_point(|it| it.worst().urgency() >= least)];
     let (shown, rest) = all.split_at(most.min(all.len()));
     let rows = shown.iter().map(|workload| {
         let impact = workload.worst();
         let alike = workload
             .impacts
             .iter()
-            .filter(|it| it.standing() == impact.standing());
+            .filter(|it| it.urgency() == impact.urgency());
         let name = short(workload.subject);
         let namesakes = shown.iter().filter(|it| short(it.subject) == name);
         WorkloadRow {
@@ -143,7 +143,7 @@ pub(super) fn worst_workloads(answer: &Answer<'_>, most: usize) -> Vec<PageBlock
 
 fn causes(answer: &Answer<'_>, room: Room) -> Vec<PageBlock> {
     let lacks_room = |it: &&WorkloadAnswer<'_>| {
-        it.worst().standing() == Standing::Fragile
+        it.worst().urgency() == Urgency::Fragile
             && it.worst().pods_left.is_none()
             && !answer.check.baseline.is_used()
     };

@@ -1,9 +1,9 @@
 //! The results as tables: by workload, and by failure.
 
 use super::Impact;
-use super::impact::Standing;
+use super::impact::Urgency;
 use super::words::recovery;
-use crate::domain::DomainKind;
+use crate::domain::LossKind;
 use crate::notes::some_of;
 use crate::result::{Assessment, LossResult, LossVerdict, LostNodes};
 use quorate_manifest::time::Span;
@@ -29,9 +29,9 @@ pub(super) fn verdict_cell(verdict: LossVerdict, required: bool) -> TableCell {
 }
 
 pub(super) fn impact_cell(impact: &Impact<'_>) -> TableCell {
-    match impact.standing() {
-        Standing::Accepted => TableCell::text("accepted").toned(Tone::Warn),
-        Standing::Fragile => TableCell::text("yes").toned(Tone::Warn),
+    match impact.urgency() {
+        Urgency::Accepted => TableCell::text("accepted").toned(Tone::Warn),
+        Urgency::Fragile => TableCell::text("yes").toned(Tone::Warn),
         _ => verdict_cell(impact.verdict, impact.required),
     }
 }
@@ -138,7 +138,7 @@ pub(super) fn workload_sheet(rows: &[WorkloadRow<'_>]) -> PageTable {
 pub(super) fn groups(found: &Assessment) -> Vec<(String, &LossResult)> {
     let (mut groups, mut numbers) = (Vec::<(usize, &LossResult)>::new(), BTreeMap::new());
     for loss in &found.losses {
-        let own = Some(&loss.name).filter(|_| loss.kind != DomainKind::Node);
+        let own = Some(&loss.name).filter(|_| loss.kind != LossKind::Node);
         let hits: Vec<_> = loss.hits.iter().map(|it| &it.cause).collect();
         let waiting: Vec<_> = loss
             .waiting

@@ -1,6 +1,6 @@
 //! The sentences that several outputs share.
 
-use super::impact::Standing;
+use super::impact::Urgency;
 use super::{Answer, Impact, WorkloadAnswer};
 use crate::control_plane::CONTROL_PLANE;
 use crate::notes::some_of;
@@ -153,7 +153,7 @@ pub(super) fn remedy(answer: &Answer<'_>) -> Option<&'static str> {
     let worst = answer
         .failing()
         .next()
-        .filter(|it| it.worst().standing() == Standing::Fails)?;
+        .filter(|it| it.worst().urgency() == Urgency::Fails)?;
     Some(if worst.subject == CONTROL_PLANE {
         "First spread the control plane nodes, so that an API server and a majority of the \
          etcd members run outside each failure domain."

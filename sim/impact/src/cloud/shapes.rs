@@ -1,6 +1,6 @@
 //! The nodes that a pool can add, modeled on those that it has.
 
-use crate::domain::DomainKind;
+use crate::domain::LossKind;
 use crate::evaluator::NodeShape;
 use crate::model::Model;
 use quorate_kubernetes::{Node, NodePool, OwnerKind};
@@ -49,9 +49,7 @@ fn shape(model: &Model<'_>, id: usize, like: &Node) -> NodeShape {
             Some(OwnerKind::DaemonSet | OwnerKind::Node)
         )
     });
-    let kinds = DomainKind::ALL
-        .into_iter()
-        .filter(|it| *it > DomainKind::Node);
+    let kinds = LossKind::ALL.into_iter().filter(|it| *it > LossKind::Node);
     NodeShape {
         node,
         capacity: capacity(like),
@@ -137,7 +135,7 @@ pub(super) fn of_karpenter(
     object: Option<&NodePool>,
 ) -> Vec<NodeShape> {
     let mut shapes = in_every_zone(model, nodes);
-    let spot = DomainKind::Spot.loss_name("nodes");
+    let spot = LossKind::Spot.loss_name("nodes");
     for mut other in shapes.clone() {
         if other.domains.remove(&spot) {
             other

@@ -2,7 +2,7 @@
 
 use super::fate::{CauseKind, Fate};
 use super::input::{Behavior, Evaluator, Loss, Replacement, VolumeMove};
-use super::outcome::{NewPod, Outcome};
+use super::outcome::{Outcome, ReplacementPod};
 use quorate_manifest::time::Span;
 use quorate_placement::{Cluster, NodeId, NodeState, Pod};
 use quorate_rules::all_zones_down;
@@ -101,7 +101,7 @@ impl Evaluator {
                 outcome.fates.extend(obstacle.map(|fate| (pod, fate)));
                 if let Some(new) = new {
                     let from = Some(*node);
-                    outcome.new_pods.insert(pod, NewPod { from, ..new });
+                    outcome.new_pods.insert(pod, ReplacementPod { from, ..new });
                     replaced.push(pod);
                 }
             }
@@ -157,7 +157,7 @@ impl Evaluator {
         behavior: &Behavior,
         loss: &Loss<'_>,
         departure: Result<Departure, Fate>,
-    ) -> (Option<NewPod>, Option<Fate>) {
+    ) -> (Option<ReplacementPod>, Option<Fate>) {
         let never = |kind, why: &String| (None, Some(Fate::Never(kind, why.clone())));
         let (mut left, mut obstacle) = match (&behavior.replacement, departure) {
             (_, Err(frozen)) if loss.is_frozen => return (None, Some(frozen)),
@@ -172,10 +172,10 @@ impl Evaluator {
         if let (Replacement::OnDeletion(_), Some(gone)) = (&behavior.replacement, left.gone) {
             (left.earliest, left.evicted) = (gone, gone);
         }
-        let mut new = NewPod {
+        let mut new = ReplacementPod {
             earliest: left.earliest,
             created: left.evicted,
-            ..NewPod::default()
+            ..ReplacementPod::default()
         };
         match self.volume_free(&behavior.volume, loss, left) {
             Ok(at) => new.volume_free = at,

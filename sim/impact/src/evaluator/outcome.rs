@@ -17,14 +17,14 @@ pub struct Outcome {
     pub waiting: Vec<(Pod, String)>,
     /// The number of nodes that were added.
     pub added_nodes: usize,
-    pub(super) new_pods: BTreeMap<Pod, NewPod>,
+    pub(super) new_pods: BTreeMap<Pod, ReplacementPod>,
     /// When pods that were pending before get a node.
     pub(super) unblocked: BTreeMap<Pod, Span>,
 }
 
 /// The replacement of a pod.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct NewPod {
+pub(super) struct ReplacementPod {
     /// The lost node of the old pod, or `None` if that was preempted.
     pub(super) from: Option<usize>,
     /// When its controller first asks for it, at the earliest.

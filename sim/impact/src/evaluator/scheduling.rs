@@ -2,7 +2,7 @@
 
 use super::fate::{CauseKind, Fate};
 use super::input::{Evaluator, Loss, Replacement, VolumeMove};
-use super::outcome::{NewPod, Outcome};
+use super::outcome::{Outcome, ReplacementPod};
 use quorate_manifest::time::Span;
 use quorate_placement::{Cluster, NodeId, NodeState, Pod, Standing};
 use std::collections::BTreeMap;
@@ -142,11 +142,11 @@ impl Evaluator {
                 continue;
             }
             let created = last + behavior.grace;
-            let new = NewPod {
+            let new = ReplacementPod {
                 earliest,
                 created,
                 preemptor,
-                ..NewPod::default()
+                ..ReplacementPod::default()
             };
             outcome.new_pods.entry(*pod).or_insert(new);
             if let Replacement::Never(_) | Replacement::Unknown(_) = behavior.replacement {

@@ -3,7 +3,7 @@
 
 use super::fate::{CauseKind, Fate};
 use super::input::{Evaluator, Gate};
-use super::outcome::{NewPod, Outcome};
+use super::outcome::{Outcome, ReplacementPod};
 use quorate_manifest::time::Span;
 use quorate_placement::Pod;
 use quorate_rules::next_retry;
@@ -20,7 +20,7 @@ impl Gate {
     }
 
     /// Whether this pod preempts one of its pods, and so was admitted while that still ran.
-    fn is_preempted_by(&self, pod: Pod, new_pods: &BTreeMap<Pod, NewPod>) -> bool {
+    fn is_preempted_by(&self, pod: Pod, new_pods: &BTreeMap<Pod, ReplacementPod>) -> bool {
         let mut own = self.pods.iter().flatten().filter_map(|it| new_pods.get(it));
         own.any(|it| it.preemptor == Some(pod))
     }
@@ -34,7 +34,7 @@ impl Gate {
     }
 
     /// What its own fate means for a replacement, if it is asked about that.
-    fn delay(&self, own: &Fate, pod: Pod, new: &NewPod) -> Option<Fate> {
+    fn delay(&self, own: &Fate, pod: Pod, new: &ReplacementPod) -> Option<Fate> {
         let for_node = new.from.and_then(|node| self.nodes.get(&node));
         let is_certain = *self.templates.get(&pod.template).max(for_node)?;
         let title = &self.title;

@@ -1,8 +1,8 @@
 //! Which objects to patch for a hit, and what to advise if no patch helps.
 
-use super::patch::{Patch, Target};
+use super::patch::{Patch, PatchTarget};
 use super::workload::{Candidate, Patchable};
-use crate::domain::DomainKind;
+use crate::domain::LossKind;
 use crate::evaluator::CauseKind;
 use crate::model::owners;
 use crate::options::LossOptions;
@@ -36,7 +36,7 @@ impl<'a> Finder<'a> {
             .values()
             .filter_map(|it| it.placement.labels.get(label::ZONE))
             .collect();
-        let by_zone = zones.len() > 1 && options.survive != [DomainKind::Node];
+        let by_zone = zones.len() > 1 && options.survive != [LossKind::Node];
         Self {
             objects,
             found,
@@ -184,7 +184,7 @@ impl<'a> Finder<'a> {
                 Some(json!({"name": webhook.name, "namespaceSelector": {"matchExpressions": selector.match_expressions}}))
             });
             let entries = Some(Vec::from_iter(entries)).filter(|it| !it.is_empty())?;
-            Some(Patch::new(Target::Webhooks(*kind, name.clone()), &json!({"webhooks": entries})))
+            Some(Patch::new(PatchTarget::Webhooks(*kind, name.clone()), &json!({"webhooks": entries})))
         });
         let summary =
             "Exempt the webhook's own namespace from the webhook, which then checks nothing there."
@@ -223,7 +223,7 @@ impl<'a> Finder<'a> {
             Candidate {
                 summary: format!("Let the budget {name} allow one eviction at a time."),
                 patches: vec![Patch::new(
-                    Target::Budget(name),
+                    PatchTarget::Budget(name),
                     &json!({"spec": {"minAvailable": null, "maxUnavailable": 1}}),
                 )],
             }

@@ -30,11 +30,11 @@ pub struct Patch {
     /// The command for a POSIX shell.
     pub command: String,
     #[serde(skip)]
-    target: Target,
+    target: PatchTarget,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Target {
+pub(super) enum PatchTarget {
     Controller(ControllerKey),
     Autoscaler(Name),
     Budget(Name),
@@ -42,10 +42,12 @@ pub(super) enum Target {
 }
 
 impl Patch {
-    pub(super) fn new(target: Target, body: &Value) -> Self {
+    pub(super) fn new(target: PatchTarget, body: &Value) -> Self {
         let (kind, namespace, name) = match &target {
-            Target::Controller((kind, it)) => (kind.to_string(), Some(&it.namespace), &*it.name),
-            Target::Autoscaler(it) => match it.name.strip_prefix(KEDA_PREFIX) {
+            PatchTarget::Controller((kind, it)) => {
+                (kind.to_string(), Some(&it.namespace), &*it.name)
+            }
+            PatchTarget::Autoscaler(it) => match it.name.strip_prefix(KEDA_PREFIX) {
                 Some(name) => ("ScaledObject.keda.sh".to_owned(), Some(&it.namespace), name),
                 None => (
                     "HorizontalPodAutoscaler".to_owned(),
@@ -53,12 +55,12 @@ impl Patch {
                     &*it.name,
                 ),
             },
-            Target::Budget(it) => (
+            PatchTarget::Budget(it) => (
                 "PodDisruptionBudget".to_owned(),
                 Some(&it.namespace),
                 &*it.name,
             ),
-            Target::Webhooks(kind, name) => (kind.name().to_owned(), None, name.as_str()),
+            PatchTarget::Webhooks(kind, name) => (kind.name().to_owned(), None, name.as_str()),
         };
         // A strategic patch finds a webhook by its name. A merge patch replaces whole lists.
         let patch_type = if namespace.is_some() {
@@ -86,7 +88,7 @@ impl Patch {
         }
     }
 
-    pub(super) fn target(&self) -> &Target {
+    pub(super) fn target(&self) -> &PatchTarget {
         &self.target
     }
 }
@@ -116,12 +118,12 @@ pub(super) fn apply<'a>(
         let body: Value = serde_json::from_str(&patch.patch).ok()?;
         let spec = &body["spec"];
         match &patch.target {
-            Target::Controller(key) => {
+            PatchTarget::Controller(key) => {
                 let mut controller = objects.controllers.get(key)?.clone();
                 patch_controller(&mut controller, spec)?;
                 changed.insert(key.clone(), controller);
             }
-            Target::Autoscaler(name) => {
+            PatchTarget::Autoscaler(name) => {
                 let autoscaler = objects.autoscalers.get_mut(name)?;
                 autoscaler.min = field(spec, "minReplicas").or(field(spec, "minReplicaCount"))?;
                 let key = (
@@ -131,11 +133,11 @@ pub(super) fn apply<'a>(
                 let controller = objects.controllers.get(&key)?.clone();
                 changed.entry(key).or_insert(controller);
             }
-            Target::Budget(name) => {
+            PatchTarget::Budget(name) => {
                 objects.budgets.get_mut(name)?.rule =
                     BudgetRule::MaxUnavailable(field(spec, "maxUnavailable")?)
             }
-            Target::Webhooks(kind, name) => {
+            PatchTarget::Webhooks(kind, name) => {
                 let webhooks = objects.webhooks.get_mut(&(*kind, name.clone()))?;
                 for entry in body["webhooks"].as_array()? {
                     let webhook = webhooks.iter_mut().find(|it| entry["name"] == it.name)?;

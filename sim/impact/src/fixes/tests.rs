@@ -1,6 +1,6 @@
 use super::{Fix, fixes};
 use crate::needs::fixture::*;
-use crate::{DomainKind, LossOptions, assess, overlay};
+use crate::{LossKind, LossOptions, assess, overlay};
 use quorate_placement::label;
 use serde_json::{Value, json};
 
@@ -128,7 +128,7 @@ fn workload_behind_a_webhook_gets_the_patch_of_the_webhook() {
 #[test]
 fn budget_is_loosened_only_for_pods_without_data() {
     let options = LossOptions {
-        survive: vec![DomainKind::Upgrade],
+        survive: vec![LossKind::Upgrade],
         ..LossOptions::default()
     };
     let with = |app| {

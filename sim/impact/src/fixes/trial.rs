@@ -2,7 +2,7 @@
 
 use super::patch::{Patch, apply};
 use crate::assess::assess_in;
-use crate::domain::DomainKind;
+use crate::domain::LossKind;
 use crate::judge::Detail;
 use crate::options::LossOptions;
 use crate::result::{Assessment, LossVerdict};
@@ -11,7 +11,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The cluster with the patches that have passed.
-pub(super) struct Trials<'a> {
+pub(super) struct FixTrials<'a> {
     objects: Cow<'a, Objects>,
     patches: BTreeSet<Patch>,
     /// With the names of the required losses.
@@ -31,11 +31,11 @@ pub(super) struct Trial {
 /// What the required losses do.
 struct State {
     /// The worst verdict and downtime, by subject and kind of loss.
-    worst: BTreeMap<String, BTreeMap<DomainKind, (LossVerdict, u64)>>,
+    worst: BTreeMap<String, BTreeMap<LossKind, (LossVerdict, u64)>>,
     blocking: BTreeSet<String>,
 }
 
-impl<'a> Trials<'a> {
+impl<'a> FixTrials<'a> {
     pub(super) fn new(objects: &'a Objects, options: &LossOptions, found: &Assessment) -> Self {
         let mut all = LossOptions {
             only: Vec::new(),

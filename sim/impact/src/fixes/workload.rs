@@ -1,6 +1,6 @@
 //! The patches that one workload can take without risk to its data.
 
-use super::patch::{KEDA_PREFIX, Patch, Target};
+use super::patch::{KEDA_PREFIX, Patch, PatchTarget};
 use super::template::{Fields, TOLERATION, short_tolerations, spread, unpinned};
 use crate::overlay::{ControllerKey, autoscaler_of};
 use quorate_kubernetes::{Controller, Objects, OwnerKind, software};
@@ -165,7 +165,7 @@ impl<'a> Patchable<'a> {
                     "minReplicas"
                 };
                 patches.push(Patch::new(
-                    Target::Autoscaler(name.clone()),
+                    PatchTarget::Autoscaler(name.clone()),
                     &json!({"spec": {field: replicas}}),
                 ));
             }
@@ -174,7 +174,10 @@ impl<'a> Patchable<'a> {
         }
         patches.insert(
             0,
-            Patch::new(Target::Controller(self.key.clone()), &json!({"spec": spec})),
+            Patch::new(
+                PatchTarget::Controller(self.key.clone()),
+                &json!({"spec": spec}),
+            ),
         );
         Some(Candidate { summary, patches })
     }

@@ -1,9 +1,9 @@
 //! Pods that serve together: a workload, or all workloads with one role in a cluster of known software.
 
-use super::outage::{Leader, Need, Rule};
+use super::outage::{Leader, Need, OutageRule};
 use super::patterns::Ignored;
 use crate::evaluator::{CauseKind, Fate};
-use crate::model::{Model, Workload, WorkloadKey, owners};
+use crate::model::{Model, ModelWorkload, WorkloadKey, owners};
 use crate::options::LossOptions;
 use quorate_kubernetes::software::{self, Declared, Needed, Software};
 use quorate_kubernetes::{Name, OwnerKind, Pod, PodSpec};
@@ -227,17 +227,17 @@ impl Group {
                 let members = self
                     .software
                     .map(|it| format!("{} {}", it.name, it.members));
-                Rule::Majority(format!(
+                OutageRule::Majority(format!(
                     "{} {}",
                     self.members,
                     members.as_deref().unwrap_or("members")
                 ))
             }
-            None if is_set => Rule::MaybeMajority {
+            None if is_set => OutageRule::MaybeMajority {
                 members: self.members,
                 rto: self.declared.rto.unwrap_or(options.rto),
             },
-            _ => Rule::Count,
+            _ => OutageRule::Count,
         };
         Need {
             subject: self.title(),
@@ -290,7 +290,7 @@ fn pending<'a>(model: &Model<'a>) -> BTreeMap<WorkloadKey, Vec<&'a Pod>> {
     found
 }
 
-fn members(model: &Model<'_>, workload: &Workload<'_>, pending: usize) -> usize {
+fn members(model: &Model<'_>, workload: &ModelWorkload<'_>, pending: usize) -> usize {
     let is_stateful = workload.kind.as_ref().is_some_and(software::is_stateful);
     let counts = |id: &&usize| is_stateful || !model.pods[**id].object.is_terminating;
     let seen = workload.pods.iter().filter(counts).count() + pending;
@@ -302,7 +302,7 @@ fn members(model: &Model<'_>, workload: &Workload<'_>, pending: usize) -> usize 
 }
 
 /// Whether its pods serve only their own nodes. Host ports suggest that they take traffic.
-fn is_agent(workload: &Workload<'_>, spec: &PodSpec) -> bool {
+fn is_agent(workload: &ModelWorkload<'_>, spec: &PodSpec) -> bool {
     let mut ports = spec.template.host_ports.iter();
     let takes_traffic = ports.any(|it| workload.pods.len() > 1 || matches!(it.port, 80 | 443));
     match workload.kind {

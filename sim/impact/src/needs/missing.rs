@@ -4,7 +4,7 @@ use super::group::Groups;
 use super::outage::Need;
 use super::patterns::Ignored;
 use crate::evaluator::{CauseKind, Fate};
-use crate::model::{Model, Workload};
+use crate::model::{Model, ModelWorkload};
 use quorate_kubernetes::{Controller, OwnerKind};
 use quorate_manifest::text::count_text;
 use std::collections::BTreeMap;
@@ -81,7 +81,7 @@ pub(super) fn find(model: &Model<'_>, groups: &Groups, ignored: &Ignored) -> Mis
 }
 
 /// Whether the object cannot have created these pods. Admission only adds to a template.
-fn differs(model: &Model<'_>, workload: &Workload<'_>, object: &Controller) -> bool {
+fn differs(model: &Model<'_>, workload: &ModelWorkload<'_>, object: &Controller) -> bool {
     let wanted = &object.pod.template;
     let is_alike = |pod: &usize| {
         let own = &model.spec(*pod).template;

@@ -16,12 +16,12 @@ pub(crate) struct Need {
     pub(crate) needed: usize,
     /// Its own recovery time objective.
     pub(crate) rto: Option<Span>,
-    pub(super) rule: Rule,
+    pub(super) rule: OutageRule,
     pub(super) leader: Option<Leader>,
 }
 
 #[derive(Default)]
-pub(super) enum Rule {
+pub(super) enum OutageRule {
     /// Any pods will do.
     #[default]
     Count,
@@ -64,7 +64,7 @@ impl Need {
             subject,
             line,
             needed: 1,
-            rule: Rule::Unmet(Outage { what, fate }),
+            rule: OutageRule::Unmet(Outage { what, fate }),
             ..Self::default()
         }
     }
@@ -80,7 +80,7 @@ impl Need {
 
     /// `noticed` is the time until the lost nodes are NotReady.
     pub(crate) fn outage(&self, fate_of: FateOf<'_, '_>, noticed: Span) -> Option<Outage> {
-        if let Rule::Unmet(outage) = &self.rule {
+        if let OutageRule::Unmet(outage) = &self.rule {
             return Some(outage.clone());
         }
         let failover = self
@@ -90,7 +90,9 @@ impl Need {
         let all = [self.doubt(fate_of), failover, self.shortage(fate_of)];
         // A recovery that is certainly too late is worse than any doubt.
         let is_certain = |it: &Outage| match self.rule {
-            Rule::MaybeMajority { rto, .. } => matches!(it.fate, Fate::Back(time) if time > rto),
+            OutageRule::MaybeMajority { rto, .. } => {
+                matches!(it.fate, Fate::Back(time) if time > rto)
+            }
             _ => false,
         };
         all.into_iter().flatten().reduce(|one, other| {
@@ -121,13 +123,13 @@ impl Need {
         let left = self.left(fate_of);
         let what = match (self.pods.len(), self.needed, &self.rule) {
             (1, ..) => "loses its only pod".to_owned(),
-            (_, _, Rule::Majority(members)) => {
+            (_, _, OutageRule::Majority(members)) => {
                 format!("loses its quorum ({left} of {members} left)")
             }
             (all, 1, _) => format!("loses all {all} pods"),
             (_, needed, _) => format!("keeps {left} of the {needed} pods that it needs"),
         };
-        if let Rule::Role { siblings, rto } = &self.rule
+        if let OutageRule::Role { siblings, rto } = &self.rule
             && is_late(&fate, *rto)
             && recovery(siblings, 1, fate_of).is_none()
         {
@@ -137,7 +139,7 @@ impl Need {
     }
 
     fn doubt(&self, fate_of: FateOf<'_, '_>) -> Option<Outage> {
-        let Rule::MaybeMajority { members, rto } = self.rule else {
+        let OutageRule::MaybeMajority { members, rto } = self.rule else {
             return None;
         };
         let fate = recovery(&self.pods, quorum(members).min(self.pods.len()), fate_of)?;

@@ -1,7 +1,7 @@
 //! What Services and PodDisruptionBudgets need of the pods that they select.
 
 use super::group::{Group, Groups};
-use super::outage::{Need, Rule};
+use super::outage::{Need, OutageRule};
 use super::patterns::Ignored;
 use crate::model::Model;
 use crate::options::LossOptions;
@@ -115,11 +115,11 @@ impl<'m, 'a> Selection<'m, 'a> {
             .map(|it| it.declared.rto.unwrap_or(usual))
             .min();
         let rule = match self.role_siblings() {
-            Some(siblings) => Rule::Role {
+            Some(siblings) => OutageRule::Role {
                 siblings,
                 rto: rto.unwrap_or(usual),
             },
-            None => Rule::Count,
+            None => OutageRule::Count,
         };
         Need {
             subject,

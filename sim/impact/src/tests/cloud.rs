@@ -253,7 +253,7 @@ fn fault_domain_may_be_in_any_zone() {
             node["metadata"]["labels"][label::ZONE] = zone.into();
             node["spec"]["providerID"] = "azure:///vm".into();
         }
-        assessed_with(&all, |it| it.survive = vec![DomainKind::Zone])
+        assessed_with(&all, |it| it.survive = vec![LossKind::Zone])
     };
     expect(
         &with(["0", "0", "west-1"]),

@@ -11,7 +11,7 @@ fn web(node: &str) -> Value {
 #[test]
 fn region_includes_zones_and_nodes() {
     let all = in_cloud(&[(label::REGION, "eu")], &[web("a1")]);
-    let found = assessed_with(&all, |it| it.survive = vec![DomainKind::Region]);
+    let found = assessed_with(&all, |it| it.survive = vec![LossKind::Region]);
     assert_eq!(found.losses.iter().filter(|it| it.required).count(), 6);
 }
 
@@ -78,7 +78,7 @@ fn upgraded(more: &[Value]) -> Assessment {
     for node in &mut all[..3] {
         node["metadata"]["labels"]["disks/node"] = node["metadata"]["name"].clone();
     }
-    assessed_with(&all, |it| it.survive = vec![DomainKind::Upgrade])
+    assessed_with(&all, |it| it.survive = vec![LossKind::Upgrade])
 }
 
 #[test]
@@ -191,7 +191,7 @@ fn pod_of_a_partly_lost_zone_may_still_preempt() {
     let mut spec = cpu(3, 9);
     spec["nodeSelector"] = json!({label::ZONE: "b"});
     all.extend([pod("web", "a3", spec), pod("low", "b1", cpu(3, 0))]);
-    let found = assessed_with(&complete(&all), |it| it.survive = vec![DomainKind::Pool]);
+    let found = assessed_with(&complete(&all), |it| it.survive = vec![LossKind::Pool]);
     expect(&found, "pool-main", DoesNotHold, "evicts no pod");
     expect(
         &found,

@@ -1,6 +1,6 @@
 //! Changes of a manifest, the cheapest first, for a caller that tries them by its own measure.
 
-use super::moves::{possible_changes, second_names};
+use super::moves::{possible_changes, second_dns_provider};
 use super::patch::without_superseded;
 use super::search::{CandidateDesign, DesignSearch, rank};
 use super::{DesignFigures, PatchOperation, SearchLimits, apply};

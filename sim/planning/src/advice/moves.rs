@@ -5,21 +5,21 @@
 //! know whether a change is an improvement.
 
 mod control_planes;
-mod new_names;
+mod new_dns_records;
 mod node_counts;
 mod one_more;
 mod processors;
 mod regions;
-mod second_names;
+mod second_dns_provider;
 mod settings;
 
-pub(super) use second_names::second_names;
+pub(super) use second_dns_provider::second_names;
 
 use super::PatchOperation;
 use super::changed_part::ChangedPart;
 use crate::data::PlanningData;
 use control_planes::control_planes;
-use new_names::new_names;
+use new_dns_records::new_names;
 use node_counts::{load_balancers, workers};
 use quorate_manifest::manifest::Manifest;
 use regions::places;

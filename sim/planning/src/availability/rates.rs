@@ -13,7 +13,7 @@ use super::incidents::{IncidentCount, count_incidents};
 use crate::data::PlanningData;
 use crate::design::Design;
 use crate::reliability::{FailureEvent, FailureRepairRate, OutageLengths};
-use kind::{FailureKind, class};
+use kind::{RateKind, class};
 use quorate_model::domains::DomainKind;
 use quorate_model::random::{Seed, hash_name};
 use schemars::JsonSchema;
@@ -50,7 +50,7 @@ pub(super) struct FailureClass {
     pub(super) name: String,
     /// The key of the assumption with its rate.
     pub(super) key: String,
-    kind: FailureKind,
+    kind: RateKind,
     /// Published outages; none: the rate is the user's, or nothing is published.
     counted: Option<IncidentCount>,
     prior: Option<GammaDistribution>,
@@ -98,21 +98,21 @@ impl FailureClass {
     fn new(
         name: String,
         key: String,
-        kind: FailureKind,
+        kind: RateKind,
         vendor: Option<&str>,
         assumed: &AssumedValues<'_>,
         data: &PlanningData,
     ) -> Self {
         let scope = match kind {
-            FailureKind::Zone => Some(DomainKind::Zone),
-            FailureKind::Region => Some(DomainKind::Region),
-            FailureKind::Provider => Some(DomainKind::Provider),
-            FailureKind::Dns => Some(DomainKind::Dns),
-            FailureKind::Node
-            | FailureKind::Spot
-            | FailureKind::AllSpot
-            | FailureKind::Site
-            | FailureKind::Group => None,
+            RateKind::Zone => Some(DomainKind::Zone),
+            RateKind::Region => Some(DomainKind::Region),
+            RateKind::Provider => Some(DomainKind::Provider),
+            RateKind::Dns => Some(DomainKind::Dns),
+            RateKind::Node
+            | RateKind::Spot
+            | RateKind::AllSpot
+            | RateKind::Site
+            | RateKind::Group => None,
         };
         let row = assumed.row(&key);
         let generic = key == kind.key();
@@ -178,18 +178,18 @@ impl FailureClass {
         // A machine, or a site of the user's, is repaired with a lognormal of sigma 1.
         let mended = |key: &str| vec![(per_year, value(key), 1.0)];
         let parts = match self.kind {
-            FailureKind::Node => mended("node.outage"),
-            FailureKind::Spot | FailureKind::AllSpot => mended("node.spot.outage"),
-            FailureKind::Site => mended("site.outage"),
-            FailureKind::Zone => both(value("zone.physical")),
-            FailureKind::Region => {
+            RateKind::Node => mended("node.outage"),
+            RateKind::Spot | RateKind::AllSpot => mended("node.spot.outage"),
+            RateKind::Site => mended("site.outage"),
+            RateKind::Zone => both(value("zone.physical")),
+            RateKind::Region => {
                 let mut parts = both(value("region.physical"));
                 let lost = self.lost_for_good(assumed);
                 parts.push((lost, value("region.loss.outage"), 0.5));
                 parts
             }
-            FailureKind::Provider | FailureKind::Group => both(value("provider.physical")),
-            FailureKind::Dns => vec![lognormal_part(assumed, "dns", per_year, short)],
+            RateKind::Provider | RateKind::Group => both(value("provider.physical")),
+            RateKind::Dns => vec![lognormal_part(assumed, "dns", per_year, short)],
         };
         let (lengths, mean_minutes) = OutageLengths::mixture(&parts);
         let per_year = parts.iter().map(|part| part.0).sum();
@@ -203,7 +203,7 @@ impl FailureClass {
     /// How often such a domain is lost for good in a year, which its rate of outages leaves out. Only
     /// regions have such an assumption.
     fn lost_for_good(&self, assumed: &AssumedValues<'_>) -> f64 {
-        match self.kind == FailureKind::Region {
+        match self.kind == RateKind::Region {
             true => assumed.value("region.loss"),
             false => 0.0,
         }
@@ -212,30 +212,27 @@ impl FailureClass {
     /// Keys of all assumptions that it uses.
     pub(super) fn keys(&self) -> Vec<String> {
         let lengths: &[&str] = match self.kind {
-            FailureKind::Node => &["node.outage"],
-            FailureKind::Spot | FailureKind::AllSpot => &["node.spot.outage"],
-            FailureKind::Site => &["site.outage"],
-            FailureKind::Zone => &["zone.physical"],
-            FailureKind::Region => &["region.physical", "region.loss", "region.loss.outage"],
-            FailureKind::Provider | FailureKind::Group => &["provider.physical"],
-            FailureKind::Dns => &["outage.dns.median", "outage.dns.sigma", "outage.headline"],
+            RateKind::Node => &["node.outage"],
+            RateKind::Spot | RateKind::AllSpot => &["node.spot.outage"],
+            RateKind::Site => &["site.outage"],
+            RateKind::Zone => &["zone.physical"],
+            RateKind::Region => &["region.physical", "region.loss", "region.loss.outage"],
+            RateKind::Provider | RateKind::Group => &["provider.physical"],
+            RateKind::Dns => &["outage.dns.median", "outage.dns.sigma", "outage.headline"],
         };
         let mixed: &[&str] = match self.kind {
-            FailureKind::Zone
-            | FailureKind::Region
-            | FailureKind::Provider
-            | FailureKind::Group => &[
+            RateKind::Zone | RateKind::Region | RateKind::Provider | RateKind::Group => &[
                 "outage.logical.median",
                 "outage.logical.sigma",
                 "outage.physical.median",
                 "outage.physical.sigma",
                 "outage.headline",
             ],
-            FailureKind::Node
-            | FailureKind::Spot
-            | FailureKind::AllSpot
-            | FailureKind::Site
-            | FailureKind::Dns => &[],
+            RateKind::Node
+            | RateKind::Spot
+            | RateKind::AllSpot
+            | RateKind::Site
+            | RateKind::Dns => &[],
         };
         let mut keys = vec![self.key.clone()];
         keys.extend(lengths.iter().chain(mixed).map(|key| (*key).to_owned()));

@@ -31,7 +31,7 @@ impl AvailabilityStudy<'_> {
         let seed = Seed(self.options.seed);
         // One outage has no distribution; the search for better designs asks for none.
         let simulated = (count > 1)
-            .then(|| simulate_outages(&system, &self.forest, (at, &asked.down), count, 0.95, seed))
+            .then(|| simulate_outages(&system, &self.forest, at, &asked.down, count, 0.95, seed))
             .and_then(Result::ok);
         let (unavailability, interval, solution) = match solved {
             SolverResult::Exact(solution) => (solution.unavailability, None, Some(solution)),

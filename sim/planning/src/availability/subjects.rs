@@ -3,10 +3,12 @@
 //! Event n is the n-th domain of the design. A node is down when it fails or a domain around it
 //! fails. Knows no probabilities; domains that never fail by themselves are left out.
 
-use super::needs::with_needs;
+mod needs;
+
 use crate::design::{Design, LostParts};
 use crate::placement::{PodPlacement, SchedulerInput};
 use crate::reliability::{FailureEventId, FailureFormula};
+use needs::with_needs;
 use quorate_manifest::manifest::{LbKind, LbRole, LoadBalancer, Role, Workload};
 use quorate_manifest::quorum::quorum;
 use schemars::JsonSchema;

@@ -21,7 +21,7 @@ use serde::Serialize;
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 pub struct Burst {
     /// The autoscaled worker pools.
-    pub pools: Vec<GrowingPool>,
+    pub pools: Vec<BurstPool>,
     /// How many more pods of each workload fit then.
     pub more: Vec<Option<u64>>,
     /// Pods without a node even then.
@@ -33,7 +33,7 @@ pub struct Burst {
 /// An autoscaled pool.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 #[schemars(rename = "Growing")]
-pub struct GrowingPool {
+pub struct BurstPool {
     /// Its name.
     pub pool: String,
     /// Its provider's name.
@@ -54,7 +54,7 @@ pub struct GrowingPool {
 const Z90: f64 = 1.281_551_565_5;
 
 pub(super) fn burst(design: &Design) -> Result<Option<Burst>, MeshFull> {
-    let pools: Vec<GrowingPool> = pools(design);
+    let pools: Vec<BurstPool> = pools(design);
     if pools.is_empty() {
         return Ok(None);
     }
@@ -73,7 +73,7 @@ pub(super) fn burst(design: &Design) -> Result<Option<Burst>, MeshFull> {
     }))
 }
 
-fn pools(design: &Design) -> Vec<GrowingPool> {
+fn pools(design: &Design) -> Vec<BurstPool> {
     let mut found = Vec::new();
     for (at, pool) in design.manifest.spec.node_pools.iter().enumerate() {
         let mut providers = design.manifest.spec.providers.iter();
@@ -107,7 +107,7 @@ fn pools(design: &Design) -> Vec<GrowingPool> {
         let rest = steps.iter().sum::<f64>() + joins;
         let build = profile(provider.kind, containers(provider)).build;
         let median = build.median_ms as f64 / 1e3;
-        found.push(GrowingPool {
+        found.push(BurstPool {
             pool: pool.name.clone(),
             provider: pool.provider.clone(),
             nodes,

@@ -1,10 +1,12 @@
 //! Free room, and the pods that would fit there: with all nodes, and without each domain.
 
-use super::node_losses::NodeLosses;
+pub(super) mod node_losses;
+
 use super::traffic::{TrafficShortfall, shortfalls};
 use super::{NamedLoss, without, worker_domains};
 use crate::design::{Design, LostParts};
 use crate::placement::{FreeRoom, PackingResult, PodPlacement, SchedulerInput};
+use node_losses::NodeLosses;
 use quorate_manifest::manifest::Domain;
 use quorate_model::domains::DomainKind;
 use schemars::JsonSchema;

@@ -1,6 +1,5 @@
 //! Capacity as a section of a report.
 
-use super::traffic;
 use super::{Burst, Capacity, Growth, GrowthLimit, Headroom, LargestPod};
 use crate::placement::PackingResult;
 use quorate_manifest::text::count_text;
@@ -21,7 +20,7 @@ pub(super) fn section(capacity: &Capacity) -> PageSection {
         PageBlock::Table(growth_table(&capacity.growth)),
     ];
     if rows.iter().any(|row| !row.unanswered.is_empty()) {
-        blocks.insert(1, PageBlock::Table(traffic::table(&rows)));
+        blocks.insert(1, PageBlock::Table(shortfall_table(&rows)));
     }
     if let Some(burst) = &capacity.burst {
         blocks.push(PageBlock::Heading(
@@ -99,7 +98,7 @@ fn shown(rows: &[Headroom]) -> Vec<&Headroom> {
     shown
 }
 
-pub(super) fn name(row: &Headroom) -> String {
+fn name(row: &Headroom) -> String {
     row.without
         .as_ref()
         .map_or("with everything".to_owned(), |without| {
@@ -314,4 +313,34 @@ fn cores(milli: u64) -> TableCell {
 fn gib(bytes: u64) -> TableCell {
     let gib = bytes as f64 / (1u64 << 30) as f64;
     TableCell::figure(gib, format!("{gib:.1}"))
+}
+
+fn shortfall_table(rows: &[&Headroom]) -> PageTable {
+    let mut table = PageTable::new(
+        "unanswered",
+        "Workloads whose pods cannot serve all requests",
+        vec![
+            TableColumn::words("Situation"),
+            TableColumn::words("Workload"),
+            TableColumn::figures("Pods"),
+            TableColumn::figures("Requests answered, /s").shown_as("Requests served, /s"),
+            TableColumn::figures("Requests, /s"),
+        ],
+    );
+    let per_second = |milli: u64| {
+        let rate = milli as f64 / 1e3;
+        TableCell::figure(rate, format!("{rate}"))
+    };
+    for row in rows {
+        for short in &row.unanswered {
+            table.push(vec![
+                TableCell::text(name(row)),
+                TableCell::text(&short.workload),
+                TableCell::figure(f64::from(short.pods), short.pods.to_string()),
+                per_second(short.answered_milli).toned(Tone::Bad),
+                per_second(short.rate_milli),
+            ]);
+        }
+    }
+    table
 }

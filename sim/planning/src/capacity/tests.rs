@@ -193,7 +193,7 @@ proptest! {
         }
         let row = |placement: &PodPlacement| headroom::row(&design, placement, None, PackingResult::Yes);
         let first = row(&whole);
-        let mut losses = node_losses::NodeLosses::of(&whole, &first);
+        let mut losses = headroom::node_losses::NodeLosses::of(&whole, &first);
         let open: Vec<usize> = whole.room().open_nodes().collect();
         for at in open.iter().chain(&open) {
             let nodes = std::collections::BTreeSet::from([*at]);

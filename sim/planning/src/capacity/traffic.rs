@@ -1,10 +1,7 @@
 //! Whether the pods that have a node answer all requests of their workload.
 
-use super::Headroom;
-use super::section::name;
 use crate::design::Design;
 use crate::placement::PodPlacement;
-use quorate_pages::{PageTable, TableCell, TableColumn, Tone};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -35,34 +32,4 @@ pub(super) fn shortfalls(design: &Design, placement: &PodPlacement) -> Vec<Traff
         })
     });
     short.collect()
-}
-
-pub(super) fn table(rows: &[&Headroom]) -> PageTable {
-    let mut table = PageTable::new(
-        "unanswered",
-        "Workloads whose pods cannot serve all requests",
-        vec![
-            TableColumn::words("Situation"),
-            TableColumn::words("Workload"),
-            TableColumn::figures("Pods"),
-            TableColumn::figures("Requests answered, /s").shown_as("Requests served, /s"),
-            TableColumn::figures("Requests, /s"),
-        ],
-    );
-    let per_second = |milli: u64| {
-        let rate = milli as f64 / 1e3;
-        TableCell::figure(rate, format!("{rate}"))
-    };
-    for row in rows {
-        for short in &row.unanswered {
-            table.push(vec![
-                TableCell::text(name(row)),
-                TableCell::text(&short.workload),
-                TableCell::figure(f64::from(short.pods), short.pods.to_string()),
-                per_second(short.answered_milli).toned(Tone::Bad),
-                per_second(short.rate_milli),
-            ]);
-        }
-    }
-    table
 }

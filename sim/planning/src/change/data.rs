@@ -1,6 +1,6 @@
 //! What a change does to data: their failure tolerance, what is lost or stays, and how long copies move.
 
-use super::plan_risk::minutes;
+use super::minutes;
 use quorate_reconcile::data_guard::DataTolerance;
 use quorate_reconcile::plan::{BlockedResource, DataEffect, Plan, WaitCondition};
 use schemars::JsonSchema;

@@ -1,10 +1,9 @@
 //! What the section of a change says about data.
 
 use super::DataForecast;
-use super::section::minutes;
+use super::cells::{machines, minutes};
 use crate::failures::duration_text;
-use quorate_manifest::text::count_text;
-use quorate_manifest::text::list_names;
+use quorate_manifest::text::{count_text, list_names};
 use quorate_pages::{PageBlock, TableCell, Tone};
 
 impl DataForecast {
@@ -88,17 +87,6 @@ impl DataForecast {
             ))
         })
     }
-}
-
-/// A failure tolerance of data.
-pub(super) fn machines(tolerance: i32) -> TableCell {
-    let tone = match tolerance {
-        ..0 => Tone::Bad,
-        0 => Tone::Warn,
-        1.. => Tone::Good,
-    };
-    let cell = TableCell::figure(tolerance.into(), tolerance.to_string());
-    cell.in_unit("machines").toned(tone)
 }
 
 fn short_list(names: &[String]) -> String {

@@ -1,6 +1,6 @@
 //! etcd's members along the steps of a plan: how many may fail, and the risk that too many do.
 
-use super::{ForecastStep, VolumeTolerance};
+use super::{ForecastStep, VolumeTolerance, minutes};
 use crate::design::Design;
 use quorate_manifest::manifest::Role;
 use quorate_manifest::quorum::quorum;
@@ -118,10 +118,6 @@ fn reads(step: &Step) -> bool {
         step.verb,
         Verb::List | Verb::Await | Verb::Probe | Verb::Read
     )
-}
-
-pub(super) fn minutes(span: Span) -> f64 {
-    span.0 as f64 / 60e9
 }
 
 /// The earliest begin of each step, from the begin of the plan.

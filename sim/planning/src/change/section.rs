@@ -1,6 +1,6 @@
 //! The forecast of a change as a section of a report.
 
-use super::data_section::machines;
+use super::cells::{count, duration, machines, members, minutes};
 use super::{ChangeForecast, ForecastStep, SimulatedChange, prices};
 use crate::failures::{duration_text, recovery_cell};
 use crate::price::{missing_sentence, price_cell};
@@ -288,21 +288,4 @@ fn metric(key: &str) -> TableCell {
         }
         other => other,
     })
-}
-
-fn duration(seconds: f64) -> TableCell {
-    TableCell::figure(seconds, duration_text(seconds)).in_unit("s")
-}
-
-pub(super) fn minutes(minutes: f64) -> TableCell {
-    TableCell::figure(minutes, duration_text(minutes * 60.0)).in_unit("min")
-}
-
-/// A failure tolerance of etcd.
-fn members(tolerance: i64) -> TableCell {
-    TableCell::figure(tolerance as f64, tolerance.to_string()).in_unit("members")
-}
-
-fn count(count: u64, text: String, what: &'static str) -> TableCell {
-    TableCell::figure(count as f64, text).in_unit(what)
 }

@@ -1,7 +1,7 @@
 //! Simulates a change with live traffic, many times.
 
+use crate::progress::ReportProgress;
 use crate::recovery::RecoveryTimes;
-use crate::report::ReportProgress;
 use quorate_chaos::outcome::{RunOutcome, Verdict};
 use quorate_chaos::run::{PreparedScenario, find_outcome};
 use quorate_chaos::scenario::{Scenario, ScenarioMeasure};
@@ -54,7 +54,8 @@ pub struct SimulatedChange {
 
 /// Simulates the change with seeds 1 to `seeds`; none for 0. Its copies usually need `copy_minutes`.
 pub(super) fn simulate_change(
-    (old, new): (&Arc<Manifest>, &Arc<Manifest>),
+    old: &Arc<Manifest>,
+    new: &Arc<Manifest>,
     copy_minutes: f64,
     seeds: u64,
     progress: &mut ReportProgress<'_>,

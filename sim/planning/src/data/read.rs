@@ -61,7 +61,9 @@ pub(super) fn read_rows(
             incomplete.entry(cells.len()).or_insert((line, 0)).1 += 1;
         }
     }
-    let mistake = |(cells, lines)| wrong_length(file, lines, (cells, header.len()), separator_name);
+    let mistake = |(cells, (line, count))| {
+        wrong_length(file, line, count, cells, header.len(), separator_name)
+    };
     mistakes.extend(incomplete.into_iter().map(mistake));
     let (rows, doubt) = in_common_format(table, separator, rows);
     mistakes.extend(doubt);
@@ -71,8 +73,10 @@ pub(super) fn read_rows(
 /// The error for so many lines, from this one on, that have another number of cells than the header.
 fn wrong_length(
     file: &str,
-    (line, count): (u64, usize),
-    (cells, columns): (usize, usize),
+    line: u64,
+    count: usize,
+    cells: usize,
+    columns: usize,
     separator: &str,
 ) -> DataError {
     let cells = count_text(cells, "cell");

@@ -2,8 +2,7 @@
 //! once.
 
 use super::read::read_rows;
-use super::{DataError, DataRow, DataTable, FileUse, table_names};
-use super::{machines, values};
+use super::{DataError, DataRow, DataTable, FileUse, machines, table_names, values};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A difference between a file and a table.
@@ -170,15 +169,6 @@ impl DataTables {
     /// The same without the built-in prices of machines.
     pub(super) fn read_rows(&self, table: DataTable) -> impl Iterator<Item = &DataRow> {
         self.rows.get(&table).into_iter().flat_map(BTreeMap::values)
-    }
-
-    /// All rows as values.
-    ///
-    /// # Panics
-    /// If a row is invalid; all rows are validated when they are read.
-    #[must_use]
-    pub fn data(&self) -> super::PlanningData {
-        values::data(self)
     }
 
     /// Rows as the text of a file.

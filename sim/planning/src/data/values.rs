@@ -1,11 +1,12 @@
 //! Converts rows to values, and finds invalid cells.
 
+mod planning_data;
 mod row_reader;
 
 use super::{
     Assumption, BilledItem, Currency, DataDate, DataError, DataRow, DataSource, DataTable,
-    DataTables, EgressDestination, EgressPrice, GIB, Incident, MONTH_HOURS, MachinePrice,
-    MachinePrices, OtherPrice, PlanningData, SourceEvidence, TierMeter,
+    EgressDestination, EgressPrice, GIB, Incident, MONTH_HOURS, MachinePrice, OtherPrice,
+    SourceEvidence, TierMeter,
 };
 use row_reader::RowReader;
 use std::collections::BTreeMap;
@@ -226,28 +227,4 @@ fn valid<T>(table: DataTable, row: &DataRow, read: fn(&mut RowReader<'_>) -> T) 
 /// Converts a built-in price of a machine.
 pub(super) fn machine_price(row: &DataRow) -> MachinePrice {
     valid(DataTable::Machines, row, machine)
-}
-
-/// Converts all rows.
-pub(super) fn data(tables: &DataTables) -> PlanningData {
-    fn all<T>(tables: &DataTables, table: DataTable, read: fn(&mut RowReader<'_>) -> T) -> Vec<T> {
-        let rows = tables.read_rows(table);
-        rows.map(|row| valid(table, row, read)).collect()
-    }
-    let mut rates = all(tables, DataTable::Rates, rate);
-    let mut incidents = all(tables, DataTable::Incidents, incident);
-    incidents.sort_by(|a, b| a.start.cmp(&b.start));
-    let mut egress = all(tables, DataTable::Egress, egress);
-    egress.sort_by(|a, b| a.tier_from_gb.total_cmp(&b.tier_from_gb));
-    PlanningData {
-        assumptions: all(tables, DataTable::Assumptions, assumption),
-        incidents,
-        machines: MachinePrices {
-            own: all(tables, DataTable::Machines, machine),
-            built_in: tables.has_lists,
-        },
-        egress,
-        others: all(tables, DataTable::Prices, other),
-        dollars_for_euro: rates.pop().expect("the table of rates has one row"),
-    }
 }

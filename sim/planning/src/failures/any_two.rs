@@ -32,7 +32,8 @@ pub struct AnyTwoLosses {
 pub(super) fn any_two_losses(
     design: &Design,
     kind: DomainKind,
-    (rows, row_of): (&[LossRow], &[usize]),
+    rows: &[LossRow],
+    row_of: &[usize],
     analysis: &LossAnalysis<'_>,
 ) -> AnyTwoLosses {
     let all = 0..design.domains.len();

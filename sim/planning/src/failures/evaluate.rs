@@ -86,7 +86,7 @@ fn table_of(
     };
     let asked = design.manifest.spec.resilience.survive_two;
     let any_two =
-        asked.map(|kind| any_two_losses(design, kind.into(), (&rows[..], &singles[..]), &table));
+        asked.map(|kind| any_two_losses(design, kind.into(), &rows[..], &singles[..], &table));
     FailureTable {
         whole: table.whole.clone(),
         domains: merge_equal_nodes(rows),

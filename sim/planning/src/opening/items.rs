@@ -6,7 +6,9 @@ use quorate_pages::ItemLook::{self, Lost, Moved, Unknown, Waits, Works};
 use quorate_pages::{ItemShape, PictureItem, PictureSlot};
 use quorate_world::ids::EndpointId;
 use quorate_world::kube::PodProgress;
-use quorate_world::recording::{ClusterFact, MachineState, MemberState, RecordedPod, RunRecording};
+use quorate_world::recording::{
+    ClusterFact, MemberState, RecordedMachineState, RecordedPod, RunRecording,
+};
 use std::ops::Range;
 
 /// How an item is, and the same in words.
@@ -137,15 +139,15 @@ fn counted(name: &str, count: u32) -> String {
     }
 }
 
-fn machine_state(state: MachineState) -> ItemState<'static> {
+fn machine_state(state: RecordedMachineState) -> ItemState<'static> {
     match state {
-        MachineState::Works => (Works, "healthy"),
-        MachineState::Idle => (Unknown, "running, not a Kubernetes node"),
-        MachineState::NotReady => (Waits, "NotReady"),
-        MachineState::Cordoned => (Waits, "cordoned"),
-        MachineState::LostUnnoticed => (Lost, "lost, not detected yet"),
-        MachineState::Lost => (Lost, "lost"),
-        MachineState::Deleted => (Unknown, "deleted"),
+        RecordedMachineState::Works => (Works, "healthy"),
+        RecordedMachineState::Idle => (Unknown, "running, not a Kubernetes node"),
+        RecordedMachineState::NotReady => (Waits, "NotReady"),
+        RecordedMachineState::Cordoned => (Waits, "cordoned"),
+        RecordedMachineState::LostUnnoticed => (Lost, "lost, not detected yet"),
+        RecordedMachineState::Lost => (Lost, "lost"),
+        RecordedMachineState::Deleted => (Unknown, "deleted"),
     }
 }
 

@@ -180,7 +180,8 @@ impl MonthlyBill<'_> {
     fn item(
         &mut self,
         group: PriceGroup,
-        (provider, what): (&str, String),
+        provider: &str,
+        what: String,
         (quantity, unit): (f64, &'static str),
         price: Option<OtherPrice>,
     ) {
@@ -217,7 +218,7 @@ impl MonthlyBill<'_> {
         }
         let what = "public IPv4 addresses, one for each machine".to_owned();
         let quantity = (count, "address-months");
-        self.item(PriceGroup::Addresses, (provider, what), quantity, price);
+        self.item(PriceGroup::Addresses, provider, what, quantity, price);
     }
 
     fn zone(&mut self, provider: &str, zone: &str) {
@@ -241,7 +242,8 @@ impl MonthlyBill<'_> {
         }
         self.item(
             PriceGroup::Zones,
-            (provider, zone.to_owned()),
+            provider,
+            zone.to_owned(),
             (1.0, "zone-months"),
             price,
         );

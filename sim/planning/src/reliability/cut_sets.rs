@@ -9,8 +9,8 @@ mod builder;
 mod likeliest;
 
 use super::arena::{DiagramArena, DiagramRef, ONE, ZERO};
-use super::diagram::DiagramBuilder;
-use super::forest::{DiagramForest, DiagramTooLarge};
+use super::diagram::{DiagramBuilder, DiagramTooLarge};
+use super::forest::DiagramForest;
 use super::{FailureEventId, FailureFormula};
 use builder::CutSetBuilder;
 use schemars::JsonSchema;

@@ -5,8 +5,12 @@
 //! stays small (about nodes × count). Knows no probabilities.
 
 use super::arena::{BOTTOM, DiagramArena, DiagramNode, DiagramRef, ONE, OperationCache, ZERO};
-use super::forest::DiagramTooLarge;
 use super::{FailureEventId, FailureFormula};
+
+/// The diagram of a formula has more nodes, or takes more steps, than the budget allows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("the decision diagram is larger than its budget")]
+pub struct DiagramTooLarge;
 
 /// Builds diagrams that share their common parts.
 #[derive(Debug, Clone)]

@@ -4,14 +4,9 @@
 //! assumptions can be evaluated. All terms are positive, so small probabilities keep their digits.
 
 use super::arena::{DiagramNode, DiagramRef, ONE};
-use super::diagram::DiagramBuilder;
+use super::diagram::{DiagramBuilder, DiagramTooLarge};
 use super::{FailureEventId, FailureFormula};
 use quorate_model::random::SeededRng;
-
-/// The diagram of a formula has more nodes, or takes more steps, than the budget allows.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the decision diagram is larger than its budget")]
-pub struct DiagramTooLarge;
 
 /// Formulas as decision diagrams that share their common parts.
 #[derive(Debug, Clone)]

@@ -1,7 +1,8 @@
 //! All exact results for one formula.
 
 use super::cut_sets::{CutSet, CutSetDiagram, CutSets, shares};
-use super::forest::{DiagramForest, DiagramTooLarge};
+use super::diagram::DiagramTooLarge;
+use super::forest::DiagramForest;
 use super::{FailureEvent, FailureEventId, FailureFormula, Interval, YEAR_MINUTES, bounds};
 use schemars::JsonSchema;
 use serde::Serialize;

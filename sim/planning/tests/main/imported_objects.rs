@@ -1,6 +1,6 @@
 //! What a report makes of the objects in `workloadsFrom`.
 
-use crate::objects::{controller, design_with, object, pool, webhook};
+use crate::kubernetes_fixtures::{controller, design_with, object, pool, webhook};
 use quorate_model::domains::DomainKind;
 use quorate_model::random::Seed;
 use quorate_planning::capacity::{GrowthLimit, capacity};

@@ -6,7 +6,7 @@ mod dump;
 mod race;
 mod random_cluster;
 
-use crate::objects::design_with;
+use crate::kubernetes_fixtures::design_with;
 use crate::random_manifest::numbers;
 use quorate_chaos::run::{PreparedScenario, StartedWorld, find_outcome};
 use quorate_chaos::scenario::ScenarioMeasure;

@@ -8,7 +8,7 @@ use crate::ids::EndpointId;
 use crate::kube::{PodId, PodProgress};
 use crate::obstacle::{Obstacle, ObstacleKind};
 use crate::recording::{
-    ClusterFact, MachineState, MemberState, RecordedMachine, RecordedPod, RecordedReplica,
+    ClusterFact, MemberState, RecordedMachine, RecordedMachineState, RecordedPod, RecordedReplica,
 };
 use quorate_manifest::manifest::{Workload, WorkloadNeed};
 use quorate_model::call::{VolumeSystem, VolumeView};
@@ -74,13 +74,13 @@ impl WorldView<'_> {
         for (id, &machine) in &self.shared.by_machine {
             let is_lost = lost.contains(&machine);
             let state = match (is_lost, self.kube.status(machine)) {
-                (true, _) if self.cloud.machine(id).is_none() => MachineState::Deleted,
-                (true, Some(node)) if node.ready => MachineState::LostUnnoticed,
-                (true, _) => MachineState::Lost,
-                (false, Some(node)) if !node.ready => MachineState::NotReady,
-                (false, Some(node)) if !node.schedulable => MachineState::Cordoned,
-                (false, None) if !self.load_balancers.is_on(machine) => MachineState::Idle,
-                (false, _) => MachineState::Works,
+                (true, _) if self.cloud.machine(id).is_none() => RecordedMachineState::Deleted,
+                (true, Some(node)) if node.ready => RecordedMachineState::LostUnnoticed,
+                (true, _) => RecordedMachineState::Lost,
+                (false, Some(node)) if !node.ready => RecordedMachineState::NotReady,
+                (false, Some(node)) if !node.schedulable => RecordedMachineState::Cordoned,
+                (false, None) if !self.load_balancers.is_on(machine) => RecordedMachineState::Idle,
+                (false, _) => RecordedMachineState::Works,
             };
             facts.push(ClusterFact::Machine(machine, state));
             for role in self.load_balancers.roles_of(machine) {

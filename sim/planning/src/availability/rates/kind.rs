@@ -6,7 +6,7 @@ use quorate_manifest::manifest::ProviderKind;
 use quorate_model::domains::{DomainKind, FailureDomain};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum FailureKind {
+pub(super) enum RateKind {
     Node,
     Spot,
     AllSpot,
@@ -18,7 +18,7 @@ pub(super) enum FailureKind {
     Group,
 }
 
-impl FailureKind {
+impl RateKind {
     pub(super) fn key(self) -> &'static str {
         match self {
             Self::Node => "node.failures",
@@ -34,7 +34,7 @@ impl FailureKind {
     }
 }
 
-pub(super) type DomainClass = (FailureKind, String, Option<String>);
+pub(super) type DomainClass = (RateKind, String, Option<String>);
 
 /// The kind of a domain, the key of its rate, and the provider type whose published outages count.
 pub(super) fn class(
@@ -55,8 +55,8 @@ pub(super) fn class(
         DomainKind::Dns => &domain.name,
         DomainKind::Group => {
             return Some((
-                FailureKind::Group,
-                most_specific_key(assumed, FailureKind::Group, &[&domain.name]),
+                RateKind::Group,
+                most_specific_key(assumed, RateKind::Group, &[&domain.name]),
                 None,
             ));
         }
@@ -69,38 +69,30 @@ pub(super) fn class(
     let kind = match (domain.kind, is_site(provider.kind)) {
         (DomainKind::Node, _) => {
             let spot = first.is_some_and(|node| spec.node_pools[node.pool].spot);
-            if spot {
-                FailureKind::Spot
-            } else {
-                FailureKind::Node
-            }
+            if spot { RateKind::Spot } else { RateKind::Node }
         }
         (DomainKind::Zone | DomainKind::Region, true) => return None,
-        (DomainKind::Provider, true) => FailureKind::Site,
-        (DomainKind::Zone, false) => FailureKind::Zone,
-        (DomainKind::Region, false) => FailureKind::Region,
-        (DomainKind::Provider, false) => FailureKind::Provider,
-        (DomainKind::Dns, _) => FailureKind::Dns,
-        (DomainKind::Spot, _) => FailureKind::AllSpot,
-        (DomainKind::Group, _) => FailureKind::Group,
+        (DomainKind::Provider, true) => RateKind::Site,
+        (DomainKind::Zone, false) => RateKind::Zone,
+        (DomainKind::Region, false) => RateKind::Region,
+        (DomainKind::Provider, false) => RateKind::Provider,
+        (DomainKind::Dns, _) => RateKind::Dns,
+        (DomainKind::Spot, _) => RateKind::AllSpot,
+        (DomainKind::Group, _) => RateKind::Group,
     };
     let vendor = vendor(provider.kind);
     let key = most_specific_key(assumed, kind, &[name, &vendor]);
     let whose = match kind {
-        FailureKind::Zone | FailureKind::Region | FailureKind::Provider | FailureKind::Dns => {
-            Some(vendor)
+        RateKind::Zone | RateKind::Region | RateKind::Provider | RateKind::Dns => Some(vendor),
+        RateKind::Node | RateKind::Spot | RateKind::AllSpot | RateKind::Site | RateKind::Group => {
+            None
         }
-        FailureKind::Node
-        | FailureKind::Spot
-        | FailureKind::AllSpot
-        | FailureKind::Site
-        | FailureKind::Group => None,
     };
     Some((kind, key, whose))
 }
 
 /// The key of the most specific assumption that exists.
-fn most_specific_key(assumed: &AssumedValues<'_>, kind: FailureKind, names: &[&str]) -> String {
+fn most_specific_key(assumed: &AssumedValues<'_>, kind: RateKind, names: &[&str]) -> String {
     let mut keys = names.iter().map(|name| format!("{}.{name}", kind.key()));
     let found = keys.find(|key| assumed.has(key));
     found.unwrap_or_else(|| kind.key().to_owned())

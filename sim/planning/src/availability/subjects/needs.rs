@@ -1,6 +1,6 @@
 //! A workload is also down while something is that it calls for each answer.
 
-use super::subjects::SubjectFormula;
+use super::SubjectFormula;
 use crate::reliability::FailureFormula;
 use quorate_manifest::manifest::{Workload, WorkloadNeed};
 

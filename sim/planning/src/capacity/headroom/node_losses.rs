@@ -1,11 +1,11 @@
 //! The free room without one node, from what its loss changes: a cluster has thousands of nodes.
 
-use super::headroom::{Headroom, LargestPod, more_pods};
+use super::{Headroom, LargestPod, more_pods};
 use crate::placement::{LossTrial, PodPlacement};
 use std::collections::BTreeSet;
 
 /// The free room of a placement without pending pods, prepared for the loss of any node.
-pub(super) struct NodeLosses<'a> {
+pub(crate) struct NodeLosses<'a> {
     placement: &'a PodPlacement,
     trial: LossTrial<'a>,
     /// With all nodes.
@@ -17,7 +17,7 @@ pub(super) struct NodeLosses<'a> {
 }
 
 impl<'a> NodeLosses<'a> {
-    pub(super) fn of(placement: &'a PodPlacement, whole: &'a Headroom) -> Self {
+    pub(crate) fn of(placement: &'a PodPlacement, whole: &'a Headroom) -> Self {
         let nodes = placement.room().open_nodes();
         let mut by_cpu: Vec<_> = nodes
             .map(|at| (LargestPod::of(placement.room().free(at)), at))
@@ -36,7 +36,7 @@ impl<'a> NodeLosses<'a> {
 
     /// The free room without a node that accepts pods. None: some of its pods do not fit elsewhere,
     /// or no other node accepts pods.
-    pub(super) fn without(&mut self, node: usize) -> Option<Headroom> {
+    pub(crate) fn without(&mut self, node: usize) -> Option<Headroom> {
         if self.by_cpu.len() < 2 {
             return None;
         }

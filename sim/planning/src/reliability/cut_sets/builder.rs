@@ -3,7 +3,8 @@
 use crate::reliability::arena::{
     BOTTOM, DiagramArena, DiagramNode, DiagramRef, ONE, OperationCache, ZERO,
 };
-use crate::reliability::forest::{DiagramForest, DiagramTooLarge};
+use crate::reliability::diagram::DiagramTooLarge;
+use crate::reliability::forest::DiagramForest;
 
 /// Builds the diagram of all minimal sets.
 pub(super) struct CutSetBuilder<'a> {

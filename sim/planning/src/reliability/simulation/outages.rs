@@ -8,9 +8,10 @@
 //! states are drawn from the decision diagram; that gives lengths, but no check.
 
 use super::super::cut_sets::CutSetDiagram;
-use super::super::forest::{DiagramForest, DiagramTooLarge};
+use super::super::forest::DiagramForest;
 use super::super::{FailureEventId, FailureFormula, FailureSystem};
 use super::{Estimate, Quantiles, simulate_outage};
+use crate::reliability::diagram::DiagramTooLarge;
 use quorate_model::random::{Seed, SeededRng};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -59,7 +60,8 @@ const MOST_SETS: usize = 2_000;
 pub fn simulate_outages(
     system: &FailureSystem<'_>,
     forest: &DiagramForest,
-    (at, formula): (usize, &FailureFormula),
+    at: usize,
+    formula: &FailureFormula,
     samples: u32,
     level: f64,
     seed: Seed,

@@ -57,7 +57,7 @@ fn outages_by_cut_set_agree_with_enumeration() {
             };
             let forest = DiagramForest::of(&[formula], &order, 100_000);
             let seed = Seed(number as u64);
-            let seen = simulate_outages(&system, &forest, (0, formula), 1_000, level, seed);
+            let seen = simulate_outages(&system, &forest, 0, formula, 1_000, level, seed);
             let seen = seen.expect("small").expect("it fails");
             assert_eq!(seen.way, SamplingMethod::CutSets);
             let mean = truth.probability * 525_960.0 / truth.per_year;
@@ -133,7 +133,7 @@ fn outages_of_two_of_three_last_half_a_repair() {
         order: &order,
     };
     let forest = DiagramForest::of(&[&formula], &order, 1_000);
-    let seen = simulate_outages(&system, &forest, (0, &formula), 20_000, 0.99, Seed(4));
+    let seen = simulate_outages(&system, &forest, 0, &formula, 20_000, 0.99, Seed(4));
     let minutes = seen
         .expect("small")
         .expect("it fails")
@@ -171,7 +171,7 @@ fn outages_use_the_diagram_beyond_the_cut_set_limit() {
         order: &order,
     };
     let forest = DiagramForest::of(&[&formula], &order, 10_000);
-    let seen = simulate_outages(&system, &forest, (0, &formula), 4_000, 0.999, Seed(9));
+    let seen = simulate_outages(&system, &forest, 0, &formula, 4_000, 0.999, Seed(9));
     let seen = seen.expect("small").expect("it fails");
     assert_eq!(seen.way, SamplingMethod::Diagram);
     let truth = enumerated(&events, &formula);

@@ -1,6 +1,6 @@
 //! What kubectl would list in a cluster that runs a design.
 
-use crate::objects::webhook_configuration;
+use crate::kubernetes_fixtures::webhook_configuration;
 use quorate_kubernetes::Objects;
 use quorate_model::scheduling::topology_node;
 use quorate_placement::{ResourceList, label};

@@ -1,6 +1,6 @@
 //! Random clusters whose verdicts follow from where their pods are, whatever the scheduler chooses next.
 
-use crate::objects::{controller, object, pool, selector, webhook};
+use crate::kubernetes_fixtures::{controller, object, pool, selector, webhook};
 use quorate_model::random::{SeededRng, shuffle};
 use quorate_placement::label;
 use serde_json::{Value, json};

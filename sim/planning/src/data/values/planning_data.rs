@@ -1,0 +1,36 @@
+//! Converts all tables to the values that a report uses.
+
+use super::row_reader::RowReader;
+use super::{assumption, egress, incident, machine, other, rate, valid};
+use crate::data::{DataTable, DataTables, MachinePrices, PlanningData};
+
+impl DataTables {
+    /// All rows as values.
+    ///
+    /// # Panics
+    /// If a row is invalid; all rows are validated when they are read.
+    #[must_use]
+    pub fn data(&self) -> PlanningData {
+        let mut rates = all(self, DataTable::Rates, rate);
+        let mut incidents = all(self, DataTable::Incidents, incident);
+        incidents.sort_by(|a, b| a.start.cmp(&b.start));
+        let mut egress = all(self, DataTable::Egress, egress);
+        egress.sort_by(|a, b| a.tier_from_gb.total_cmp(&b.tier_from_gb));
+        PlanningData {
+            assumptions: all(self, DataTable::Assumptions, assumption),
+            incidents,
+            machines: MachinePrices {
+                own: all(self, DataTable::Machines, machine),
+                built_in: self.has_lists,
+            },
+            egress,
+            others: all(self, DataTable::Prices, other),
+            dollars_for_euro: rates.pop().expect("the table of rates has one row"),
+        }
+    }
+}
+
+fn all<T>(tables: &DataTables, table: DataTable, read: fn(&mut RowReader<'_>) -> T) -> Vec<T> {
+    let rows = tables.read_rows(table);
+    rows.map(|row| valid(table, row, read)).collect()
+}
