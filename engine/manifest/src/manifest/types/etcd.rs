@@ -44,11 +44,11 @@ pub struct EtcdBackup {
     /// keys can decrypt the backups.
     pub recipients: Vec<String>,
     /// The number of backups to keep.
-    #[serde(default = "default_copies")]
+    #[serde(default = "default_backups")]
     pub keep: u32,
 }
 
-fn default_replicas() -> u32 {
+fn default_backups() -> u32 {
     30
 }
 
