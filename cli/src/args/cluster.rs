@@ -60,7 +60,7 @@ pub(crate) struct RunArgs {
     /// Replace a provisioned machine that is unreachable for this many seconds; it
     /// is restarted after half that time
     #[arg(long = "repair-timeout", visible_alias = "patience", value_name = "SECONDS",
-          default_value_t = quorate_manifest::manifest::DEFAULT_TIMEOUT_S,
+          default_value_t = quorate_manifest::manifest::DEFAULT_REPAIR_TIMEOUT_S,
           value_parser = clap::value_parser!(u64).range(30..=604_800))]
     pub(crate) patience: u64,
     /// Seconds of notice before applying a manifest change that removes machines or DNS records

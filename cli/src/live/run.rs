@@ -8,7 +8,7 @@ use crate::input::all_bytes;
 use crate::live::{STDERR, exit_of, fail, refuse};
 use crate::read_manifest::read_manifest_of;
 use quorate_bucket::BucketUrl;
-use quorate_manifest::manifest::{DEFAULT_TIMEOUT_S, Manifest};
+use quorate_manifest::manifest::{DEFAULT_REPAIR_TIMEOUT_S, Manifest};
 use quorate_operations::runtime;
 use quorate_run::{ManifestFile, ServiceEnd, ServiceSettings, check_standby, standby_manifest};
 use quorate_state::StateStore;
@@ -71,7 +71,7 @@ pub(crate) fn standby(args: &StandbyArgs) -> Exit {
         state: Some(args.state.clone()),
         agent: None,
         interval: DEFAULT_INTERVAL_S,
-        repair_timeout: DEFAULT_TIMEOUT_S,
+        repair_timeout: DEFAULT_REPAIR_TIMEOUT_S,
         removal_delay: DEFAULT_NOTICE_S,
         listen: args.listen,
         messages: STDERR,

@@ -244,7 +244,7 @@ impl FailoverAgent {
     pub fn answer(&mut self) -> AgentReport {
         self.alert = ALERT;
         let silent = self.peers.iter().filter(|(_, it)| it.path.is_silent());
-        let reached = self.peers.iter().filter(|(_, it)| it.uses_relays());
+        let reached = self.peers.iter().filter(|(_, it)| it.can_be_relayed_to());
         AgentReport {
             silent: silent.map(|(at, it)| (*at, it.path.silence())).collect(),
             reaches: reached.map(|(address, _)| *address).collect(),

@@ -14,16 +14,17 @@ mod waits;
 
 pub use fate::{CauseKind, Fate};
 pub use input::{
-    Behavior, BlockedPod, Evaluator, Gate, GrowingPool, Loss, NodeShape, Replacement, VolumeMove,
+    Behavior, BlockedPod, BlockingWebhook, Evaluator, GrowingPool, Loss, NodeShape, Replacement,
+    VolumeMove,
 };
-pub use outcome::Outcome;
+pub use outcome::LossOutcome;
 
 use quorate_placement::{Cluster, Pod};
 
 impl Evaluator {
     /// Changes the cluster as the loss does. Evicted pods stay on their lost nodes as terminating.
-    pub fn evaluate(&self, cluster: &mut Cluster, loss: &Loss<'_>) -> Outcome {
-        let mut outcome = Outcome::default();
+    pub fn evaluate(&self, cluster: &mut Cluster, loss: &Loss<'_>) -> LossOutcome {
+        let mut outcome = LossOutcome::default();
         eviction::take_away(cluster, loss);
         self.unblock(cluster, loss, &mut outcome);
         let mut pods = self.evict(cluster, loss, &mut outcome);
@@ -48,8 +49,8 @@ impl Evaluator {
         cluster: &mut Cluster,
         loss: &Loss<'_>,
         pods: Vec<Pod>,
-        mut outcome: Outcome,
-    ) -> Outcome {
+        mut outcome: LossOutcome,
+    ) -> LossOutcome {
         if !loss.is_frozen {
             self.schedule(cluster, loss, pods, &mut outcome);
             self.grow(cluster, loss, &mut outcome);

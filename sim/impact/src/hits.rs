@@ -2,7 +2,7 @@
 
 use crate::control_plane::CONTROL_PLANE;
 use crate::domain::LossDomain;
-use crate::evaluator::{CauseKind, Fate, Outcome};
+use crate::evaluator::{CauseKind, Fate, LossOutcome};
 use crate::model::Model;
 use crate::needs::{Need, Needs};
 use crate::options::LossOptions;
@@ -61,7 +61,7 @@ impl<'m, 'a> Subjects<'m, 'a> {
             .collect()
     }
 
-    pub(crate) fn hits(&self, outcome: &Outcome, noticed: Span) -> Vec<Hit> {
+    pub(crate) fn hits(&self, outcome: &LossOutcome, noticed: Span) -> Vec<Hit> {
         let fate_of = |pod: usize| outcome.fates.get(&self.model.scheduled(pod));
         let touched = self.touched(outcome.fates.keys().map(|pod| pod.id));
         let mut hits = Vec::new();
@@ -79,11 +79,11 @@ impl<'m, 'a> Subjects<'m, 'a> {
 
     /// Whether so many lost nodes may have all replicas of a volume.
     pub(crate) fn may_lose_data(&self, nodes: usize) -> bool {
-        !self.storage_hits(nodes, &Outcome::default()).is_empty()
+        !self.storage_hits(nodes, &LossOutcome::default()).is_empty()
     }
 
     /// The needs that may have all replicas of a volume on so many lost nodes.
-    pub(crate) fn storage_hits(&self, nodes: usize, outcome: &Outcome) -> Vec<Hit> {
+    pub(crate) fn storage_hits(&self, nodes: usize, outcome: &LossOutcome) -> Vec<Hit> {
         let hits = self
             .on_nodes
             .iter()
@@ -104,7 +104,7 @@ impl<'m, 'a> Subjects<'m, 'a> {
         need.rto.unwrap_or(self.rto)
     }
 
-    fn hit(&self, need: &Need, what: &str, fate: &Fate, outcome: &Outcome) -> Hit {
+    fn hit(&self, need: &Need, what: &str, fate: &Fate, outcome: &LossOutcome) -> Hit {
         use LossVerdict::{DoesNotHold, Holds, NotJudged};
         let rto = self.rto_of(need);
         let (verdict, cause_kind, why) = match fate {
@@ -147,7 +147,7 @@ impl<'m, 'a> Subjects<'m, 'a> {
         }
     }
 
-    pub(crate) fn waiting(&self, outcome: &Outcome) -> Vec<WaitingPods> {
+    pub(crate) fn waiting(&self, outcome: &LossOutcome) -> Vec<WaitingPods> {
         let mut by_workload = BTreeMap::new();
         for (pod, why) in &outcome.waiting {
             let workload = &self.model.workloads[self.model.pods[pod.id].workload];

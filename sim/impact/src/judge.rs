@@ -5,7 +5,7 @@ use crate::behavior::{behaviors, obstacle, ordinals, standings};
 use crate::cloud::{controller_pods, growing_pools, is_in_cloud};
 use crate::control_plane::ControlPlane;
 use crate::domain::LossDomain;
-use crate::evaluator::{CauseKind, Evaluator, Loss, Outcome, Replacement};
+use crate::evaluator::{CauseKind, Evaluator, Loss, LossOutcome, Replacement};
 use crate::hits::{Subjects, note_other};
 use crate::model::Model;
 use crate::options::LossOptions;
@@ -306,7 +306,12 @@ impl<'m, 'a> Judge<'m, 'a> {
         })
     }
 
-    fn result(&self, domain: &LossDomain<'_>, loss: &Loss<'_>, outcome: &Outcome) -> LossResult {
+    fn result(
+        &self,
+        domain: &LossDomain<'_>,
+        loss: &Loss<'_>,
+        outcome: &LossOutcome,
+    ) -> LossResult {
         let lost_hooks = self.hooks.iter().filter(|it| it.is_lost(outcome));
         let mut result = LossResult {
             waiting: self.subjects.waiting(outcome),

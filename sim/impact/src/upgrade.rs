@@ -4,7 +4,7 @@
 use crate::behavior::obstacle;
 use crate::cloud::twin;
 use crate::domain::LossDomain;
-use crate::evaluator::{CauseKind, Fate, Loss, Outcome, Replacement};
+use crate::evaluator::{CauseKind, Fate, Loss, LossOutcome, Replacement};
 use crate::judge::Judge;
 use crate::needs::demand;
 use crate::result::{BlockedDrain, Hit, LossResult};
@@ -64,7 +64,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
         let (model, subjects) = (self.judge.model, &self.judge.subjects);
         let mut result = LossResult::harmless(pool, *self.judge.options.seeds.start());
         let (mut hits, mut lasting, mut stranded) =
-            (Vec::new(), Outcome::default(), BTreeSet::new());
+            (Vec::new(), LossOutcome::default(), BTreeSet::new());
         for node in &pool.nodes {
             for pods in self.batches(*node) {
                 let mut outcome = cluster.trial_with_new_nodes(|cluster| {
@@ -144,7 +144,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
         pool: &LossDomain<'_>,
         node: usize,
         pods: &[usize],
-    ) -> Outcome {
+    ) -> LossOutcome {
         let model = self.judge.model;
         let new = twin(model, node).add_to(cluster, 0);
         let others = model.pods_on[node].iter().filter(|it| !pods.contains(it));
@@ -178,7 +178,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
     }
 
     /// The budgets that allow no eviction, now or after some of their pods have stayed down.
-    fn blocking_budgets(&self, pool: &LossDomain<'_>, lasting: &Outcome) -> Vec<Hit> {
+    fn blocking_budgets(&self, pool: &LossDomain<'_>, lasting: &LossOutcome) -> Vec<Hit> {
         let model = self.judge.model;
         let blocked: BTreeMap<&str, &BlockedDrain> =
             self.blocked.iter().map(|it| (&*it.budget, it)).collect();

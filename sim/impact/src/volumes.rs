@@ -1,7 +1,7 @@
 //! The volumes of a dump that a loss takes, or may take, out of reach.
 
 use crate::domain::{LossDomain, LossKind};
-use crate::evaluator::{CauseKind, Fate, Outcome};
+use crate::evaluator::{CauseKind, Fate, LossOutcome};
 use crate::model::Model;
 use quorate_placement::{Cluster, NodeState, Pod};
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,7 +29,7 @@ pub(crate) fn without_file_store(model: &Model<'_>, domain: &LossDomain<'_>) -> 
 pub(crate) fn strand(
     model: &Model<'_>,
     cluster: &Cluster,
-    outcome: &mut Outcome,
+    outcome: &mut LossOutcome,
 ) -> BTreeSet<String> {
     let (mut stranded, mut reachable) = (BTreeSet::new(), BTreeMap::new());
     for (pod, fate) in outcome.fates.iter_mut().filter(|it| it.1.time().is_none()) {

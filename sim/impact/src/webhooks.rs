@@ -1,6 +1,6 @@
 //! The webhooks and APIServices that pods of the cluster answer.
 
-use crate::evaluator::{Gate, Outcome};
+use crate::evaluator::{BlockingWebhook, LossOutcome};
 use crate::model::Model;
 use quorate_kubernetes::{Kind, Name, Webhook};
 use quorate_placement::{Pod, TemplateId};
@@ -43,13 +43,13 @@ pub(crate) fn hooks<'a>(model: &Model<'a>) -> Vec<Hook<'a>> {
 
 impl Hook<'_> {
     /// Whether it had pods, and loses all of them.
-    pub(crate) fn is_lost(&self, outcome: &Outcome) -> bool {
+    pub(crate) fn is_lost(&self, outcome: &LossOutcome) -> bool {
         let pods = self.pods.as_deref().unwrap_or_default();
         !pods.is_empty() && outcome.recovery(pods, 1).is_some()
     }
 
     /// What it blocks while it is down, if anything.
-    pub(crate) fn gate(&self, model: &Model<'_>) -> Option<Gate> {
+    pub(crate) fn gate(&self, model: &Model<'_>) -> Option<BlockingWebhook> {
         let scope = &self.gate?.scope;
         let certainty = |blocks: Option<bool>| (blocks != Some(false)).then_some(blocks.is_some());
         let templates = model.specs.iter().enumerate().filter_map(|(id, spec)| {
@@ -63,7 +63,7 @@ impl Hook<'_> {
         let nodes = nodes.filter_map(|(id, node)| {
             Some((id, certainty(scope.blocks_node(&node.placement.labels))?))
         });
-        (scope.admits_pods || scope.admits_nodes).then(|| Gate {
+        (scope.admits_pods || scope.admits_nodes).then(|| BlockingWebhook {
             title: self.title.clone(),
             pods: self.pods.clone(),
             templates: templates.collect(),

@@ -34,7 +34,7 @@ pub enum Work {
 #[derive(Debug, Clone)]
 pub enum Request {
     /// A step on a node.
-    NodeSession {
+    Node {
         /// Its machine.
         machine: ResourceId,
         /// The step.
@@ -58,7 +58,7 @@ pub enum Request {
 #[derive(Debug, Clone)]
 pub enum Response {
     /// That of a node.
-    NodeSession(NodeResponse),
+    Node(NodeResponse),
     /// The step is done.
     Done,
     /// The members.
@@ -242,7 +242,7 @@ impl SimCluster {
     async fn restore(&self, id: &str, step: &RestoreStep, mesh: Ipv4Addr) -> NodeResult {
         let mut attempts = 1;
         loop {
-            let node = self.node(&step.machine, step.patience())?;
+            let node = self.node(&step.machine, step.timeout())?;
             match Box::pin(step.take(node, id, mesh)).await {
                 Err(error) if error.class != ErrorClass::Invalid && attempts < ATTEMPTS => {
                     attempts += 1;
@@ -265,12 +265,12 @@ macro_rules! value_of {
 }
 
 impl ClusterDriver for SimCluster {
-    fn node(&self, machine: &ResourceId, patience: Span) -> NodeResult<NodeSession<'_>> {
+    fn node(&self, machine: &ResourceId, timeout: Span) -> NodeResult<NodeSession<'_>> {
         let driver = SimNodeDriver {
             line: &self.line,
             machine: machine.clone(),
             locks: false,
-            patience,
+            timeout,
             begun: self.now(),
         };
         NodeSession::new(driver, &self.manifest, machine)
@@ -324,7 +324,7 @@ struct SimNodeDriver<'a> {
     machine: ResourceId,
     locks: bool,
     begun: Time,
-    patience: Span,
+    timeout: Span,
 }
 
 impl NodeDriver for SimNodeDriver<'_> {
@@ -335,17 +335,17 @@ impl NodeDriver for SimNodeDriver<'_> {
     ) -> Pending<'a, NodeResponse> {
         self.locks |= matches!(step, NodeStep::Read { lock: Some(_), .. });
         Box::pin(async move {
-            if self.line.lock().date.since(self.begun) > self.patience {
-                let (machine, seconds) = (&self.machine, self.patience.as_secs());
+            if self.line.lock().date.since(self.begun) > self.timeout {
+                let (machine, seconds) = (&self.machine, self.timeout.as_secs());
                 let why = format!("{machine}: {title}: timed out after {seconds} s");
                 return Err(ApiError::new(ErrorClass::Busy, why));
             }
-            let request = Request::NodeSession {
+            let request = Request::Node {
                 machine: self.machine.clone(),
                 step: step.clone(),
                 locks: self.locks,
             };
-            let mut answer = self.line.ask(request, value_of!(NodeSession)).await?;
+            let mut answer = self.line.ask(request, value_of!(Node)).await?;
             answer.at = self.line.lock().date;
             Ok(answer)
         })

@@ -55,7 +55,7 @@ pub enum ClusterFact {
     /// So many pods of one kind.
     Pods(RecordedPod, u32),
     /// So many copies of one kind.
-    DataGuard(RecordedReplica, u32),
+    VolumeReplicas(RecordedReplica, u32),
     /// A DNS name at one provider.
     Name {
         /// The name.

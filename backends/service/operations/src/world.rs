@@ -197,7 +197,7 @@ impl RealWorld {
         Task {
             manifest: Arc::clone(&self.manifest),
             mode,
-            timeout: REPAIR_TIMEOUT,
+            repair_timeout: REPAIR_TIMEOUT,
             limits,
             seed: Seed(self.uid),
             uid: self.uid,

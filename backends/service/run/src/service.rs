@@ -144,7 +144,7 @@ impl ActiveService<'_> {
     ) -> DriverEnd {
         let interval = Span::from_secs(self.settings.interval);
         let task = Task {
-            timeout: Span::from_secs(self.settings.repair_timeout),
+            repair_timeout: Span::from_secs(self.settings.repair_timeout),
             ..world.task(Mode::Keep { interval }, None, false)
         };
         let (stop, mut signals) = unbounded_channel();

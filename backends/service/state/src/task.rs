@@ -66,7 +66,7 @@ struct LimitsForm {
     poll: Span,
     capacity_backoff: Span,
     timeouts: Vec<(Verb, Span)>,
-    timeout: Span,
+    repair_timeout: Span,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -113,7 +113,7 @@ impl TaskForm {
         let Task {
             manifest,
             mode,
-            timeout,
+            repair_timeout,
             limits,
             seed,
             uid,
@@ -128,7 +128,7 @@ impl TaskForm {
                 Mode::Destroy => ModeForm::Destroy,
                 Mode::Observe => ModeForm::Observe,
             },
-            repair_timeout: *timeout,
+            repair_timeout: *repair_timeout,
             limits: LimitsForm::of(limits),
             seed: seed.0,
             uid: *uid,
@@ -153,7 +153,7 @@ impl TaskForm {
                 ModeForm::Destroy => Mode::Destroy,
                 ModeForm::Observe => Mode::Observe,
             },
-            timeout: form.repair_timeout,
+            repair_timeout: form.repair_timeout,
             limits: form.limits.limits(),
             seed: Seed(form.seed),
             uid: form.uid,
@@ -178,7 +178,7 @@ impl LimitsForm {
             poll,
             capacity_backoff,
             timeouts,
-            timeout,
+            repair_timeout,
         } = limits;
         let QuorumRules { version, policy } = guard;
         let Policy {
@@ -205,7 +205,7 @@ impl LimitsForm {
             poll: *poll,
             capacity_backoff: *capacity_backoff,
             timeouts: timeouts.iter().map(|(verb, span)| (*verb, *span)).collect(),
-            timeout: *timeout,
+            repair_timeout: *repair_timeout,
         }
     }
 
@@ -232,7 +232,7 @@ impl LimitsForm {
             poll: self.poll,
             capacity_backoff: self.capacity_backoff,
             timeouts: self.timeouts.into_iter().collect(),
-            timeout: self.timeout,
+            repair_timeout: self.repair_timeout,
         }
     }
 }

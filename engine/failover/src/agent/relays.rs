@@ -27,7 +27,7 @@ pub(super) struct RelayRoute {
 impl Peer {
     /// Whether the detours of others can lead to it through this machine. Not if it has just returned: the others
     /// will hear it themselves.
-    pub(super) fn uses_relays(&self) -> bool {
+    pub(super) fn can_be_relayed_to(&self) -> bool {
         self.has_tunnel && self.detour.is_none() && self.path.has_worked_for(PATIENCE)
     }
 }

@@ -25,7 +25,7 @@ pub(super) fn validate(schema: &Value, formats: &[Format], root: &YamlNode) -> V
         definitions,
         out: Vec::new(),
     };
-    let place = NodeLocation {
+    let place = YamlLocation {
         path: Path::root(),
         head: root.head(),
     };
@@ -39,7 +39,7 @@ struct SchemaValidator<'s> {
 }
 
 /// Where a node stands: its path, and what to point at.
-struct NodeLocation {
+struct YamlLocation {
     path: Path,
     head: TextSpan,
 }
@@ -60,12 +60,12 @@ impl<'s> SchemaValidator<'s> {
         }
     }
 
-    fn error(&mut self, code: &'static str, place: &NodeLocation, message: String, fix: String) {
+    fn error(&mut self, code: &'static str, place: &YamlLocation, message: String, fix: String) {
         let finding = Finding::error(code, &place.path, message).fix(fix);
         self.report(Severity::Error, finding, place.head);
     }
 
-    fn node(&mut self, schema: &'s Value, node: &YamlNode, place: &NodeLocation) {
+    fn node(&mut self, schema: &'s Value, node: &YamlNode, place: &YamlLocation) {
         let all = self.definitions.alternatives(schema);
         match all[..] {
             [plain] => self.plain(plain, node, place),
@@ -73,7 +73,7 @@ impl<'s> SchemaValidator<'s> {
         }
     }
 
-    fn plain(&mut self, plain: ResolvedSchema<'s>, node: &YamlNode, place: &NodeLocation) {
+    fn plain(&mut self, plain: ResolvedSchema<'s>, node: &YamlNode, place: &YamlLocation) {
         if !accepts(plain.schema, json_type(node)) {
             return self.wrong_type(&[plain], node, place);
         }
@@ -84,7 +84,7 @@ impl<'s> SchemaValidator<'s> {
         }
     }
 
-    fn choice(&mut self, all: &[ResolvedSchema<'s>], node: &YamlNode, place: &NodeLocation) {
+    fn choice(&mut self, all: &[ResolvedSchema<'s>], node: &YamlNode, place: &YamlLocation) {
         let real: Vec<_> = all
             .iter()
             .filter(|p| p.schema.types() != ["null"])
@@ -107,7 +107,7 @@ impl<'s> SchemaValidator<'s> {
         plain: ResolvedSchema<'s>,
         node: &YamlNode,
         text: &str,
-        place: &NodeLocation,
+        place: &YamlLocation,
     ) {
         let schema = plain.schema;
         let words = schema.words();
@@ -144,7 +144,7 @@ impl<'s> SchemaValidator<'s> {
         }
     }
 
-    fn sequence(&mut self, schema: &'s Value, items: &[YamlNode], place: &NodeLocation) {
+    fn sequence(&mut self, schema: &'s Value, items: &[YamlNode], place: &YamlLocation) {
         let limit = |name: &str| schema.keyword(name).and_then(Value::as_u64);
         let count = items.len() as u64;
         let few = limit("minItems").filter(|least| count < *least);
@@ -164,7 +164,7 @@ impl<'s> SchemaValidator<'s> {
                 .get(index)
                 .or(schema.keyword("items"));
             if let Some(inner) = inner {
-                let place = NodeLocation {
+                let place = YamlLocation {
                     path: place.path.index(index),
                     head: item.head(),
                 };
@@ -174,7 +174,7 @@ impl<'s> SchemaValidator<'s> {
     }
 }
 
-impl NodeLocation {
+impl YamlLocation {
     fn field(&self, entry: &YamlEntry) -> Self {
         Self {
             path: self.path.field(&entry.key),

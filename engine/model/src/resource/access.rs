@@ -102,7 +102,7 @@ pub struct MachineAccess {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub metadata: bool,
     /// What it closes.
-    #[serde(default, skip_serializing_if = "PacketFilter::is_closed")]
+    #[serde(default, skip_serializing_if = "HostFirewall::is_closed")]
     pub filter: HostFirewall,
     /// The keys that may log in, as lines of `authorized_keys`; none: they are not ours to manage.
     #[serde(default, skip_serializing_if = "Option::is_none")]

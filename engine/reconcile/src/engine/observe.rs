@@ -208,10 +208,10 @@ impl Engine {
     ) {
         let prepared = self.journal.prepared.clone();
         self.silent.observe(now, &prepared, &observed);
-        let timeout = self.task.timeout;
+        let repair_timeout = self.task.repair_timeout;
         observed.history = History {
-            lost: self.silent.lost(now, timeout),
-            revivals: self.silent.revivals(now, timeout),
+            lost: self.silent.lost(now, repair_timeout),
+            revivals: self.silent.revivals(now, repair_timeout),
             refused_starts: self.silent.refused_starts(now),
             prepared,
             created: self.journal.created.clone(),

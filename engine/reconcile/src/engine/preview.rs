@@ -75,7 +75,7 @@ impl Preview {
         let task = Task {
             manifest: Arc::clone(manifest),
             mode: Mode::Observe,
-            timeout: Span::ZERO,
+            repair_timeout: Span::ZERO,
             limits: RunLimits::new(QuorumRules { version, policy }),
             seed: Seed(0),
             uid: 0,

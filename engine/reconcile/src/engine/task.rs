@@ -17,7 +17,7 @@ pub struct Task {
     pub mode: Mode,
     /// How long a prepared machine may stay unreachable before it is replaced. After half of this time it is
     /// restarted.
-    pub timeout: Span,
+    pub repair_timeout: Span,
     /// Limits and retries. The engine sets the quorum rules in it itself, except `force`.
     pub limits: RunLimits,
     /// The seed for the jitter of retries.

@@ -28,7 +28,7 @@ fn task(manifest: Arc<Manifest>, mode: Mode) -> Task {
     Task {
         manifest,
         mode,
-        timeout: Span::from_secs(300),
+        repair_timeout: Span::from_secs(300),
         limits: RunLimits::new(QuorumRules { version, policy }),
         seed: Seed(1),
         uid: 7,

@@ -107,7 +107,7 @@ impl UnreachableMachines {
                 }
                 (Verb::Restart, None) => {
                     // Some vendors ask the system to shut down first, and reset it only minutes later.
-                    silence.boots_until = now + boot.max(Span(task.timeout.0 / 2));
+                    silence.boots_until = now + boot.max(Span(task.repair_timeout.0 / 2));
                     silence.restarted = true;
                 }
                 // An account with the permissions of an earlier release still gets its machines replaced.
@@ -124,21 +124,25 @@ impl UnreachableMachines {
     }
 
     /// Those that have been silent for the whole patience.
-    pub(super) fn lost(&self, now: Time, timeout: Span) -> BTreeSet<ResourceId> {
+    pub(super) fn lost(&self, now: Time, repair_timeout: Span) -> BTreeSet<ResourceId> {
         let lost = self.0.iter();
-        let lost = lost.filter(|(_, silence)| now.since(silence.since) >= timeout);
+        let lost = lost.filter(|(_, silence)| now.since(silence.since) >= repair_timeout);
         lost.map(|(id, _)| id.clone()).collect()
     }
 
     /// How far each has come with its restart, which is due after half of the patience.
-    pub(super) fn revivals(&self, now: Time, timeout: Span) -> BTreeMap<ResourceId, Revival> {
+    pub(super) fn revivals(
+        &self,
+        now: Time,
+        repair_timeout: Span,
+    ) -> BTreeMap<ResourceId, Revival> {
         let revival = |silence: &Unreachability| {
             if now < silence.boots_until {
                 Some(Revival::Booting)
             } else if silence.restarted {
                 Some(Revival::Failed)
             } else {
-                (now.since(silence.since).0 >= timeout.0 / 2).then_some(Revival::Due)
+                (now.since(silence.since).0 >= repair_timeout.0 / 2).then_some(Revival::Due)
             }
         };
         let machines = self.0.iter();
@@ -184,7 +188,7 @@ mod tests {
             ResourceId::new("shop/w/1"),
         );
         observed.machines.remove(&worker);
-        let (mut silent, timeout) = (UnreachableMachines::default(), Span::from_secs(600));
+        let (mut silent, repair_timeout) = (UnreachableMachines::default(), Span::from_secs(600));
         let at = |seconds| Time::ZERO + Span::from_secs(seconds);
         silent.observe(at(0), &prepared, &observed);
         silent.observe(at(3_600), &prepared, &observed);
@@ -192,14 +196,17 @@ mod tests {
             node.ready = node.machine != worker;
         }
         silent.observe(at(3_630), &prepared, &observed);
-        assert_eq!(silent.revivals(at(3_630), timeout), BTreeMap::new());
-        assert_eq!(silent.lost(at(4_229), timeout), BTreeSet::new());
-        assert_eq!(silent.lost(at(4_230), timeout), [worker.clone()].into());
+        assert_eq!(silent.revivals(at(3_630), repair_timeout), BTreeMap::new());
+        assert_eq!(silent.lost(at(4_229), repair_timeout), BTreeSet::new());
+        assert_eq!(
+            silent.lost(at(4_230), repair_timeout),
+            [worker.clone()].into()
+        );
 
         let handshake = LifeSign::Handshake(Span::from_secs(100));
         observed.life_signs.insert(worker.clone(), handshake);
         silent.observe(at(4_300), &prepared, &observed);
-        assert_eq!(silent.lost(at(4_799), timeout), BTreeSet::new());
-        assert_eq!(silent.lost(at(4_800), timeout), [worker].into());
+        assert_eq!(silent.lost(at(4_799), repair_timeout), BTreeSet::new());
+        assert_eq!(silent.lost(at(4_800), repair_timeout), [worker].into());
     }
 }

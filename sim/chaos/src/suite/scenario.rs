@@ -4,7 +4,7 @@ use super::clients::users_of;
 use super::objectives::Objectives;
 use super::{FailureDemand, SuiteFailure};
 use crate::run::longer_caching;
-use quorate_manifest::manifest::{Cluster, DEFAULT_TIMEOUT_S, Workload};
+use quorate_manifest::manifest::{Cluster, DEFAULT_REPAIR_TIMEOUT_S, Workload};
 use quorate_manifest::time::Span;
 use quorate_manifest::units::{Duration, Percent};
 use serde_json::{Map, Value, json};
@@ -116,7 +116,7 @@ impl ScenarioParts<'_> {
                 FailureCourse::Moved(_) => self.seeds.min(SEEDS_OF_MOVES),
                 _ => self.seeds,
             },
-            "orchestrator": {"patience": text(Span::from_secs(DEFAULT_TIMEOUT_S))},
+            "orchestrator": {"patience": text(Span::from_secs(DEFAULT_REPAIR_TIMEOUT_S))},
             "clients": clients,
             "phases": self.phases(failure, caching),
             "expect": self.expectations(failure, within, demand),

@@ -2,7 +2,7 @@
 //! replacement exists, and can serve in place of lost pods.
 
 use super::input::{Evaluator, Loss};
-use super::outcome::Outcome;
+use super::outcome::LossOutcome;
 use quorate_manifest::time::Span;
 use quorate_placement::{Cluster, NodeState};
 use std::collections::BTreeSet;
@@ -12,7 +12,12 @@ const LONGEST_BACKOFF: Span = Span::from_secs(10);
 
 impl Evaluator {
     /// Binds the pods that fit as soon as the lost nodes are tainted or deleted.
-    pub(super) fn unblock(&self, cluster: &mut Cluster, loss: &Loss<'_>, outcome: &mut Outcome) {
+    pub(super) fn unblock(
+        &self,
+        cluster: &mut Cluster,
+        loss: &Loss<'_>,
+        outcome: &mut LossOutcome,
+    ) {
         if loss.is_frozen || loss.is_drain {
             return;
         }
@@ -32,7 +37,7 @@ impl Evaluator {
     }
 
     /// Each unblocked pod takes the place of the sibling that fares worst.
-    pub(super) fn stand_in(&self, outcome: &mut Outcome) {
+    pub(super) fn stand_in(&self, outcome: &mut LossOutcome) {
         for blocked in &self.blocked {
             let lost = blocked
                 .siblings

@@ -2,7 +2,7 @@
 
 use super::fate::{CauseKind, Fate};
 use super::input::{Behavior, Evaluator, Loss, Replacement, VolumeMove};
-use super::outcome::{Outcome, ReplacementPod};
+use super::outcome::{LossOutcome, ReplacementPod};
 use quorate_manifest::time::Span;
 use quorate_placement::{Cluster, NodeId, NodeState, Pod};
 use quorate_rules::all_zones_down;
@@ -70,7 +70,7 @@ impl Evaluator {
         &self,
         cluster: &mut Cluster,
         loss: &Loss<'_>,
-        outcome: &mut Outcome,
+        outcome: &mut LossOutcome,
     ) -> Vec<Pod> {
         let mut replaced = Vec::new();
         let lowest = OnceCell::new();

@@ -2,7 +2,7 @@
 
 use super::fate::Fate;
 use super::input::{Evaluator, GrowingPool, Loss, NodeShape};
-use super::outcome::Outcome;
+use super::outcome::LossOutcome;
 use quorate_manifest::time::Span;
 use quorate_placement::{
     Cluster, NodeId, NodeState, Pod, ResourceList, TemplateId, WhenUnsatisfiable, label,
@@ -77,7 +77,7 @@ impl NodeShape {
 }
 
 impl Evaluator {
-    pub(super) fn grow(&self, cluster: &mut Cluster, loss: &Loss<'_>, outcome: &mut Outcome) {
+    pub(super) fn grow(&self, cluster: &mut Cluster, loss: &Loss<'_>, outcome: &mut LossOutcome) {
         if outcome.scheduled.pending.is_empty() || self.pools.is_empty() {
             return;
         }
@@ -137,7 +137,7 @@ impl Evaluator {
     }
 
     /// The nodes that can be created during this loss, the certain and the fast ones first.
-    fn offers(&self, loss: &Loss<'_>, outcome: &Outcome) -> Vec<Offer<'_>> {
+    fn offers(&self, loss: &Loss<'_>, outcome: &LossOutcome) -> Vec<Offer<'_>> {
         let nodes = self.zones.iter().map(|it| it.nodes).sum::<usize>() - loss.deleted.len();
         let unready = self.zones.iter().map(|it| it.not_ready).sum::<usize>();
         let unready = unready + loss.nodes.len() - loss.deleted.len();

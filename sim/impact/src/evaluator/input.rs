@@ -18,7 +18,7 @@ pub struct Evaluator {
     /// By template.
     pub behaviors: Vec<Behavior>,
     /// The webhooks that fail closed.
-    pub gates: Vec<Gate>,
+    pub gates: Vec<BlockingWebhook>,
     /// The ready pods of each CSI attacher.
     pub attachers: Vec<Vec<Pod>>,
     /// The pools that add nodes for pending pods.
@@ -112,7 +112,7 @@ pub enum VolumeMove {
 
 /// A webhook that fails closed.
 #[derive(Debug, Clone, Default)]
-pub struct Gate {
+pub struct BlockingWebhook {
     /// `webhook policy.example.com`.
     pub title: String,
     /// The ready pods that serve it, or `None` if they are not known.

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 /// What a loss has done.
 #[derive(Debug, Clone, Default)]
-pub struct Outcome {
+pub struct LossOutcome {
     /// The pods that stop running, and what becomes of them.
     pub fates: BTreeMap<Pod, Fate>,
     /// The scheduler's decisions. A pod with a node may still not start: its fate decides.
@@ -41,7 +41,7 @@ pub(super) struct ReplacementPod {
     pub(super) preemptor: Option<Pod>,
 }
 
-impl Outcome {
+impl LossOutcome {
     /// When `needed` of these pods are ready again, or `None` if that many never stop.
     #[must_use]
     pub fn recovery(&self, pods: &[Pod], needed: usize) -> Option<Fate> {

@@ -2,7 +2,7 @@
 
 use super::fate::{CauseKind, Fate};
 use super::input::{Evaluator, Loss, Replacement, VolumeMove};
-use super::outcome::{Outcome, ReplacementPod};
+use super::outcome::{LossOutcome, ReplacementPod};
 use quorate_manifest::time::Span;
 use quorate_placement::{Cluster, NodeId, NodeState, Pod, Standing};
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ impl Evaluator {
         cluster: &mut Cluster,
         loss: &Loss<'_>,
         mut pods: Vec<Pod>,
-        outcome: &mut Outcome,
+        outcome: &mut LossOutcome,
     ) {
         pods.retain(|pod| {
             let behavior = &self.behaviors[pod.template.0];
@@ -67,7 +67,7 @@ impl Evaluator {
 
     /// How long the pods of ordered StatefulSets wait for their predecessors, if that certainly puts
     /// them behind other pods. Those can be late, too: by one garbage collection, or by a webhook.
-    fn creation_delays(&self, outcome: &Outcome) -> BTreeMap<Pod, Span> {
+    fn creation_delays(&self, outcome: &LossOutcome) -> BTreeMap<Pod, Span> {
         let mut delays = BTreeMap::<Pod, Span>::new();
         if self.gates.iter().any(|it| it.loses_all_pods(outcome)) {
             return delays;
@@ -83,7 +83,7 @@ impl Evaluator {
 
     /// Lost pods use up their budgets, and their replacements are the youngest pods. The seed orders
     /// pods that started in the same second.
-    fn standings_after(&self, outcome: &Outcome, seed: u64) -> impl Fn(Pod) -> Standing {
+    fn standings_after(&self, outcome: &LossOutcome, seed: u64) -> impl Fn(Pod) -> Standing {
         let not_replaced = outcome
             .fates
             .keys()
@@ -120,7 +120,7 @@ impl Evaluator {
         &self,
         cluster: &Cluster,
         victims: &[(Pod, NodeId)],
-        outcome: &mut Outcome,
+        outcome: &mut LossOutcome,
     ) -> BTreeMap<NodeId, Span> {
         let all = || outcome.new_pods.values();
         let earliest = all().map(|it| it.earliest).min().unwrap_or(Span::ZERO);
@@ -157,7 +157,7 @@ impl Evaluator {
         freed
     }
 
-    pub(super) fn explain_pending(&self, cluster: &Cluster, outcome: &mut Outcome) {
+    pub(super) fn explain_pending(&self, cluster: &Cluster, outcome: &mut LossOutcome) {
         let mut reasons = BTreeMap::new();
         for pod in outcome.scheduled.pending.clone() {
             let Some(new) = outcome.new_pods.get(&pod) else {

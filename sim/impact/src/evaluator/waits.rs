@@ -2,8 +2,8 @@
 //! their own StatefulSet. These can wait for each other.
 
 use super::fate::{CauseKind, Fate};
-use super::input::{Evaluator, Gate};
-use super::outcome::{Outcome, ReplacementPod};
+use super::input::{BlockingWebhook, Evaluator};
+use super::outcome::{LossOutcome, ReplacementPod};
 use quorate_manifest::time::Span;
 use quorate_placement::Pod;
 use quorate_rules::next_retry;
@@ -12,9 +12,9 @@ use std::collections::BTreeMap;
 /// Nodes that are lost together become NotReady up to one renewal of their Leases apart.
 const LEASE_SKEW: Span = Span::from_secs(10);
 
-impl Gate {
+impl BlockingWebhook {
     /// Whether all its pods are evicted or stay on lost nodes, before any replacement is placed.
-    pub(super) fn loses_all_pods(&self, outcome: &Outcome) -> bool {
+    pub(super) fn loses_all_pods(&self, outcome: &LossOutcome) -> bool {
         let is_lost = |pod| outcome.fates.contains_key(pod) || outcome.new_pods.contains_key(pod);
         self.pods.as_ref().is_some_and(|it| it.iter().all(is_lost))
     }
@@ -26,7 +26,7 @@ impl Gate {
     }
 
     /// When it answers again, or `None` if it never stops.
-    fn recovery(&self, outcome: &Outcome) -> Option<Fate> {
+    fn recovery(&self, outcome: &LossOutcome) -> Option<Fate> {
         match &self.pods {
             Some(pods) => outcome.recovery(pods, 1),
             None => Some(Fate::Unknown(String::new())),
@@ -60,13 +60,13 @@ impl Gate {
 
 impl Evaluator {
     /// Begins with everything down that pods wait for, and repeats until no more of it recovers.
-    pub(super) fn add_waits(&self, outcome: &mut Outcome) {
+    pub(super) fn add_waits(&self, outcome: &mut LossOutcome) {
         let gates = self
             .gates
             .iter()
             .filter(|it| it.recovery(outcome).is_some());
-        let gates: Vec<&Gate> = gates.collect();
-        let states_in = |outcome: &Outcome| -> Vec<Option<Fate>> {
+        let gates: Vec<&BlockingWebhook> = gates.collect();
+        let states_in = |outcome: &LossOutcome| -> Vec<Option<Fate>> {
             let autoscalers = self
                 .pools
                 .iter()
@@ -137,7 +137,7 @@ impl Evaluator {
             .collect()
     }
 
-    fn wait_for_predecessors(&self, outcome: &mut Outcome) {
+    fn wait_for_predecessors(&self, outcome: &mut LossOutcome) {
         for (before, pod) in &self.successions(outcome.fates.keys()) {
             if let Some(new) = outcome.new_pods.get(pod) {
                 let wait = self.behaviors[before.template.0].min_ready + new.lead;

@@ -109,11 +109,11 @@ impl Monitors {
         let monitor = self.members[at];
         let node = &nodes[monitor.node];
         let lasts = |since: Option<Time>, span| since.is_some_and(|since| now.since(since) >= span);
-        let patience = match node.condition.is_registered {
+        let timeout = match node.condition.is_registered {
             true => FAILOVER,
             false => MOVE,
         };
-        lasts(monitor.out_since, patience) || lasts(node.evacuated_since, MOVE)
+        lasts(monitor.out_since, timeout) || lasts(node.evacuated_since, MOVE)
     }
 
     /// Whether the monitor on a node, if it has one, can move now.

@@ -105,7 +105,7 @@ impl SimStorage {
         };
         let nodes = &mut self.nodes;
         let user = claimed.machine.filter(|machine| env.node(*machine).runs);
-        let (is_served, patience) = match &mut volume.backing {
+        let (is_served, timeout) = match &mut volume.backing {
             Backing::Local(set) => {
                 notes.extend(local::refill(set, nodes, claimed, user));
                 (local::serves(set, nodes, user), Span::ZERO)
@@ -121,7 +121,7 @@ impl SimStorage {
         let since = volume.stalled_since.unwrap_or(now);
         volume.stalled_since = (!is_served).then_some(since);
         volume.is_attached = claimed.machine.is_some();
-        let is_writable = is_served || (claimed.is_written && now.since(since) < patience);
+        let is_writable = is_served || (claimed.is_written && now.since(since) < timeout);
         if std::mem::replace(&mut volume.is_writable, is_writable) != is_writable {
             notes.push(StorageNote::Writable(claimed.id, is_writable));
         }

@@ -124,8 +124,8 @@ impl SimDriver {
         self.task.mode
     }
 
-    pub(super) fn patience(&self) -> Span {
-        self.task.patience
+    pub(super) fn repair_timeout(&self) -> Span {
+        self.task.timeout
     }
 
     pub(super) fn operator(&self) -> Option<&SimOperator> {

@@ -166,7 +166,7 @@ impl WorldView<'_> {
         }
         let counts = counts.into_iter();
         counts
-            .map(|(it, n)| ClusterFact::DataGuard(it, n))
+            .map(|(it, n)| ClusterFact::VolumeReplicas(it, n))
             .collect()
     }
 

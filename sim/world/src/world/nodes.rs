@@ -6,7 +6,7 @@
 use super::api_servers::{api_answers_locally, proxy_reaches_api};
 use super::events::{ModelEffect, WorldEvent};
 use super::interruptions::Interruptions;
-use super::shared::authorities::NodeAuthorities;
+use super::shared::authorities::NodeCas;
 use super::shared::maintenance::SimMaintenance;
 use super::shared::processes::TRY_AGAIN;
 use super::shared::{ProcessState, SharedState};
@@ -162,7 +162,7 @@ impl SimNodes {
 fn take_facts(shared: &mut SharedState, endpoint: EndpointId, node: &SimNode) {
     let machine = shared.machine_mut(endpoint);
     machine.maintenance = SimMaintenance::of(node);
-    let now = node.trust().as_ref().and_then(NodeAuthorities::of);
+    let now = node.trust().as_ref().and_then(NodeCas::of);
     let before = std::mem::replace(&mut machine.authorities, now);
     if before.is_some() && now.is_some() && before != now {
         shared.outbox.push_back(ModelEffect::TrustChanged(endpoint));

@@ -19,7 +19,7 @@ use crate::kernel::draws::{service_time, write_time};
 use crate::kernel::{HashChain, SimQueue};
 use crate::net::{EndpointPlace, NetEndpoint, NetFaultId, SimNet};
 use crate::timeline::{TimelineNote, TimelineTrack};
-use authorities::{AUTHORITY_LIFE, NodeAuthorities};
+use authorities::{AUTHORITY_LIFE, NodeCas};
 use calendar::Calendar;
 use certificates::{CERTIFICATE_LIFE, SimCertificates};
 use machine_faults::MachineFaults;
@@ -80,7 +80,7 @@ pub(crate) struct SimMachine {
     pub(super) member_from: Option<Time>,
     pub(super) certificates: SimCertificates,
     /// Its certificate authorities, if it is a node.
-    pub(super) authorities: Option<NodeAuthorities>,
+    pub(super) authorities: Option<NodeCas>,
     /// What its operating system waits for.
     pub(super) maintenance: SimMaintenance,
     /// Counts boots: timers of earlier ones are void.
@@ -338,7 +338,7 @@ impl SharedState {
     }
 
     /// The machine, if it is on.
-    pub(crate) fn running_machine(&self, endpoint: EndpointId) -> Option<&SimMachine> {
+    pub(crate) fn powered_machine(&self, endpoint: EndpointId) -> Option<&SimMachine> {
         self.machine(endpoint).filter(|_| self.is_alive(endpoint))
     }
 

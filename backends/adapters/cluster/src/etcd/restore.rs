@@ -25,7 +25,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         mesh: Ipv4Addr,
     ) -> Result<(), ApiError> {
         self.forget_route();
-        let node = self.node(&step.machine, addresses, step.patience())?;
+        let node = self.node(&step.machine, addresses, step.timeout())?;
         step.take(node, id, mesh).await
     }
 }

@@ -275,7 +275,7 @@ mod tests {
         let task = Task {
             manifest: serde_json::from_value(manifest).expect("a valid manifest"),
             mode: Mode::Observe,
-            timeout: Span::from_secs(300),
+            repair_timeout: Span::from_secs(300),
             limits: RunLimits::new(QuorumRules {
                 version: EtcdVersion::NEWEST,
                 policy,

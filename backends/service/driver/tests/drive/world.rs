@@ -392,7 +392,7 @@ pub(crate) fn task(manifest: Arc<Manifest>, mode: Mode) -> Task {
     Task {
         manifest,
         mode,
-        timeout: Span::from_secs(300),
+        repair_timeout: Span::from_secs(300),
         limits: RunLimits::new(QuorumRules {
             version: EtcdVersion::NEWEST,
             policy,

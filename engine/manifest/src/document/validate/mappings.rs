@@ -1,6 +1,6 @@
 //! Compares mappings with the fields that their schema has.
 
-use super::{NodeLocation, SchemaValidator};
+use super::{SchemaValidator, YamlLocation};
 use crate::decimal::comma_fix;
 use crate::diagnostic::{Finding, Severity, nearest};
 use crate::document::ALIAS;
@@ -26,7 +26,7 @@ impl<'s> SchemaValidator<'s> {
         schema: &'s Value,
         node: &YamlNode,
         entries: &[YamlEntry],
-        place: &NodeLocation,
+        place: &YamlLocation,
     ) {
         let mut shape = ObjectFields::default();
         self.gather(schema, node, &mut shape);
@@ -68,7 +68,7 @@ impl<'s> SchemaValidator<'s> {
     }
 
     /// A field that the type does not have: refused, or read over with a warning.
-    fn unknown(&mut self, shape: &ObjectFields<'_>, entry: &YamlEntry, place: &NodeLocation) {
+    fn unknown(&mut self, shape: &ObjectFields<'_>, entry: &YamlEntry, place: &YamlLocation) {
         if shape.fields.is_empty() && !shape.closed {
             return;
         }

@@ -1,6 +1,6 @@
 //! Says why a node has none of the types that its schema allows, and how to correct it.
 
-use super::{NodeLocation, SchemaValidator};
+use super::{SchemaValidator, YamlLocation};
 use crate::diagnostic::nearest;
 use crate::document::alternatives::{ResolvedSchema, accepts, join_with_or, json_type};
 use crate::document::schema::SchemaKeywords;
@@ -12,7 +12,7 @@ impl<'s> SchemaValidator<'s> {
         &mut self,
         all: &[ResolvedSchema<'s>],
         node: &YamlNode,
-        place: &NodeLocation,
+        place: &YamlLocation,
     ) -> bool {
         if let Some((tag, values)) = self.definitions.tag(all) {
             let list = quoted_list(&values);
@@ -61,7 +61,7 @@ impl<'s> SchemaValidator<'s> {
             };
             let head = unknown.map_or(place.head, |entry| entry.key_span);
             let path = place.path.clone();
-            self.error("one-of", &NodeLocation { path, head }, message, fix);
+            self.error("one-of", &YamlLocation { path, head }, message, fix);
             true
         } else {
             false
@@ -72,7 +72,7 @@ impl<'s> SchemaValidator<'s> {
         &mut self,
         all: &[ResolvedSchema<'s>],
         node: &YamlNode,
-        place: &NodeLocation,
+        place: &YamlLocation,
     ) {
         let expected = self.definitions.expected(all);
         let here = match &node.value {

@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// How long `quorate run` lets a machine be silent before it replaces it, by default, in seconds.
-pub const DEFAULT_TIMEOUT_S: u64 = 600;
+pub const DEFAULT_REPAIR_TIMEOUT_S: u64 = 600;
 
 /// The location of `quorate run`, for simulation and planning. Quorate does not start the process
 /// there.

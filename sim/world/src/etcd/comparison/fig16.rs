@@ -35,11 +35,11 @@ pub fn fig16(
     range: TimeoutRange,
     seed: u64,
     trials: usize,
-    patience: Span,
+    timeout: Span,
 ) -> (SampleSummary, usize) {
     let elected = |trial| {
         let seed = Seed(Seed(seed).stream_of(trial, "trial").bits());
-        ElectionTrial::new(range, seed).run(patience)
+        ElectionTrial::new(range, seed).run(timeout)
     };
     let all: Vec<Option<Span>> = (0..trials as u64).map(elected).collect();
     let mut times: Vec<f64> = all
@@ -196,8 +196,8 @@ impl ElectionTrial {
         }
     }
 
-    fn run(mut self, patience: Span) -> Option<Span> {
-        let until = self.crash + patience;
+    fn run(mut self, timeout: Span) -> Option<Span> {
+        let until = self.crash + timeout;
         while let Some(due) = self.queue.pop_until(until) {
             let at = match due {
                 TrialEvent::Wake(at) => {

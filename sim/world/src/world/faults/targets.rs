@@ -52,7 +52,7 @@ impl WorldView<'_> {
     }
 
     pub(super) fn matches_target(&self, target: &FaultTarget, endpoint: EndpointId) -> bool {
-        let Some(machine) = self.shared.running_machine(endpoint) else {
+        let Some(machine) = self.shared.powered_machine(endpoint) else {
             return false;
         };
         self.is_described_by(target, &machine.id, &machine.place)

@@ -85,7 +85,7 @@ impl SimWorld {
 
     /// The container runtime runs: the kubelet and its static pods start.
     pub(in crate::world) fn on_boot(&mut self, endpoint: EndpointId, boot: u32) {
-        let machine = self.shared.running_machine(endpoint);
+        let machine = self.shared.powered_machine(endpoint);
         if machine.is_none_or(|machine| machine.boot != boot) {
             return;
         }

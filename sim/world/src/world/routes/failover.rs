@@ -33,7 +33,7 @@ impl FailoverEnv for SharedState {
 impl SimWorld {
     /// A machine has started or stopped, or has got other links or other settings for its agent.
     pub(in crate::world) fn configure_failover(&mut self, endpoint: EndpointId) {
-        let machine = self.shared.running_machine(endpoint);
+        let machine = self.shared.powered_machine(endpoint);
         match machine.and_then(|machine| machine.failover.clone()) {
             Some(settings) => {
                 let peers = self.shared.peers_of(endpoint);
@@ -46,7 +46,7 @@ impl SimWorld {
         }
         let mut avoided = BTreeSet::new();
         for witness in self.shared.api_servers() {
-            let duties = self.shared.running_machine(witness).map(|it| &it.duties);
+            let duties = self.shared.powered_machine(witness).map(|it| &it.duties);
             let addresses = duties.iter().flat_map(|it| &it.avoided);
             avoided.extend(addresses.filter_map(|it| self.failover.peer_of(witness, *it)));
         }

@@ -166,7 +166,7 @@ fn task(settings: &WorldSettings) -> Task {
     Task {
         manifest: Arc::clone(&settings.manifest),
         mode: settings.mode,
-        patience: settings.patience,
+        repair_timeout: settings.patience,
         limits: RunLimits::new(QuorumRules { version, policy }),
         seed: settings.seed,
         uid: settings.seed.stream("cluster", "uid").bits(),

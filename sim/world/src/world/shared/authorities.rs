@@ -13,7 +13,7 @@ pub(crate) const AUTHORITY_LIFE: Span = Span::from_secs(3_650 * 86_400);
 
 /// The authorities that a node has, by the dates on which they were issued.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct NodeAuthorities {
+pub(crate) struct NodeCas {
     /// The first and the last one that it trusts.
     trusted: [Time; 2],
     /// The one that has signed its own certificate.
@@ -23,7 +23,7 @@ pub(crate) struct NodeAuthorities {
     is_control_plane: bool,
 }
 
-impl NodeAuthorities {
+impl NodeCas {
     pub(crate) fn of(found: &NodeTrust<'_>) -> Option<Self> {
         let date = |name: &str| name.parse().ok().map(Time);
         Some(Self {
@@ -66,7 +66,7 @@ impl SharedState {
     /// Names a node that has lost the trust of this one. Workers have no connections among themselves.
     pub(crate) fn distrust(&self, endpoint: EndpointId) -> Option<String> {
         let node = |endpoint: EndpointId| {
-            let machine = self.running_machine(endpoint)?;
+            let machine = self.powered_machine(endpoint)?;
             Some((machine.authorities?, &machine.label))
         };
         let (own, label) = node(endpoint)?;

@@ -36,7 +36,7 @@ impl SharedState {
     pub(crate) fn maintains(&self) -> bool {
         let is_open = self.maintenance.is_some() && self.maintenance_opens().is_none();
         let machines = self.by_machine.values();
-        let mut machines = machines.filter_map(|endpoint| self.running_machine(*endpoint));
+        let mut machines = machines.filter_map(|endpoint| self.powered_machine(*endpoint));
         machines.any(|machine| {
             let SimMaintenance { is_due, has_begun } = machine.maintenance;
             has_begun || (is_due && is_open)

@@ -95,7 +95,7 @@ impl Observer<'_> {
         }
         let why = if engine.expected().contains(machine) {
             let silent = memory.alive_at.get(machine).map(|at| now.since(*at));
-            let silent = silent.filter(|silent| *silent < self.driver.patience());
+            let silent = silent.filter(|silent| *silent < self.driver.repair_timeout());
             silent.map(|silent| format!("{silent} after a sign of life"))
         } else {
             let operator = self.driver.operator();
