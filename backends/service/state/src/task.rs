@@ -66,7 +66,7 @@ struct LimitsForm {
     poll: Span,
     capacity_backoff: Span,
     timeouts: Vec<(Verb, Span)>,
-    repair_timeout: Span,
+    timeout: Span,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -178,7 +178,7 @@ impl LimitsForm {
             poll,
             capacity_backoff,
             timeouts,
-            repair_timeout,
+            timeout,
         } = limits;
         let QuorumRules { version, policy } = guard;
         let Policy {
@@ -205,7 +205,7 @@ impl LimitsForm {
             poll: *poll,
             capacity_backoff: *capacity_backoff,
             timeouts: timeouts.iter().map(|(verb, span)| (*verb, *span)).collect(),
-            repair_timeout: *repair_timeout,
+            timeout: *timeout,
         }
     }
 
@@ -232,7 +232,7 @@ impl LimitsForm {
             poll: self.poll,
             capacity_backoff: self.capacity_backoff,
             timeouts: self.timeouts.into_iter().collect(),
-            repair_timeout: self.repair_timeout,
+            timeout: self.timeout,
         }
     }
 }

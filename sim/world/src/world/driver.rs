@@ -125,7 +125,7 @@ impl SimDriver {
     }
 
     pub(super) fn repair_timeout(&self) -> Span {
-        self.task.timeout
+        self.task.repair_timeout
     }
 
     pub(super) fn operator(&self) -> Option<&SimOperator> {
