@@ -1,18 +1,18 @@
 //! Places pods and copies of volumes, after the scheduler's rules: at the begin, and after a loss.
 //!
-//! `quorate_placement` chooses the nodes, and `quorate_losses` decides what a loss does to pods. As in
+//! `quorate_placement` chooses the nodes, and `quorate_impact` decides what a loss does to pods. As in
 //! Kubernetes, running pods are not moved; `packing` answers whether everything would fit if they
 //! were. Knows no probabilities.
 
 mod aftermath;
 mod ceph;
-mod copy_nodes;
 mod evaluator;
 mod input;
 mod loss_trial;
 mod luck;
 mod orders;
 mod packing;
+mod replica_nodes;
 mod room;
 mod taint_order;
 mod volumes;
@@ -21,7 +21,7 @@ mod volumes;
 pub(crate) mod tests;
 
 pub(crate) use aftermath::Aftermath;
-use ceph::CephState;
+use ceph::CephAfterLoss;
 pub use ceph::RemainingMonitors;
 pub(crate) use input::SchedulerInput;
 pub(crate) use loss_trial::LossTrial;
@@ -30,7 +30,7 @@ pub(crate) use luck::{Luck, OtherPlaces};
 pub use packing::{PackingResult, SEARCH_STEPS, SearchResult, can_pack};
 pub(crate) use room::FreeRoom;
 pub use taint_order::TaintOrder;
-pub use volumes::{PlacedVolume, VolumeCopies, VolumeRebuild, VolumeState};
+pub use volumes::{PlacedVolume, VolumeRebuild, VolumeReplicas, VolumeState};
 
 use crate::design::{Design, LostParts};
 use quorate_impact::evaluator::Evaluator;
@@ -67,7 +67,7 @@ pub struct PodPlacement {
     evaluator: Arc<Evaluator>,
     /// What is left of Ceph, if that is the storage.
     #[serde(skip)]
-    ceph: Option<CephState>,
+    ceph: Option<CephAfterLoss>,
 }
 
 /// The number of a workload's pods in each state.

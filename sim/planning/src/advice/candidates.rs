@@ -40,7 +40,7 @@ pub fn single_changes(
     let mut changes = Vec::new();
     // The search of a report has these only where the names are lost with machines.
     let steps = possible_changes(manifest, data).into_iter();
-    for step in steps.chain(second_names(manifest)) {
+    for step in steps.chain(second_dns_provider(manifest)) {
         let Some(tried) = search.try_change(&start, step) else {
             continue;
         };

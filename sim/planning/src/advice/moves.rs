@@ -13,13 +13,13 @@ mod regions;
 mod second_dns_provider;
 mod settings;
 
-pub(super) use second_dns_provider::second_names;
+pub(super) use second_dns_provider::second_dns_provider;
 
 use super::PatchOperation;
 use super::changed_part::ChangedPart;
 use crate::data::PlanningData;
 use control_planes::control_planes;
-use new_dns_records::new_names;
+use new_dns_records::new_dns_records;
 use node_counts::{load_balancers, workers};
 use quorate_manifest::manifest::Manifest;
 use regions::places;
@@ -46,7 +46,7 @@ impl ManifestChange {
 pub(super) fn possible_changes(manifest: &Manifest, data: &PlanningData) -> Vec<ManifestChange> {
     let mut moves = Vec::new();
     let places = places(manifest, data);
-    new_names(manifest, &mut moves);
+    new_dns_records(manifest, &mut moves);
     control_planes(manifest, data, &places, &mut moves);
     load_balancers(manifest, data, &places, &mut moves);
     workers(manifest, data, &places, &mut moves);
@@ -60,7 +60,7 @@ pub(super) fn possible_changes(manifest: &Manifest, data: &PlanningData) -> Vec<
             .iter()
             .any(|dns| dns.provider == pool.provider)
     }) {
-        moves.extend(second_names(manifest));
+        moves.extend(second_dns_provider(manifest));
     }
     storage(manifest, &mut moves);
     workloads(manifest, &mut moves);

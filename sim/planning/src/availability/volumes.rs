@@ -1,7 +1,7 @@
 //! When the volumes of a workload are down, and its pods with them, each as a formula.
 
 use super::subjects::{DesignFormulas, SubjectFormula, SubjectKind};
-use crate::placement::{PlacedVolume, VolumeCopies};
+use crate::placement::{PlacedVolume, VolumeReplicas};
 use crate::reliability::FailureFormula;
 use quorate_manifest::manifest::{CEPH_MONITORS, Domain, Storage, Workload};
 use quorate_manifest::quorum::quorum;
@@ -16,7 +16,7 @@ impl DesignFormulas<'_> {
         let (down, note) = match (self.ceph_down(), &self.design.manifest.spec.storage) {
             _ if self
                 .volumes_of(number)
-                .all(|it| it.copies == Some(VolumeCopies::NoRoom)) =>
+                .all(|it| it.copies == Some(VolumeReplicas::NoRoom)) =>
             {
                 (
                     FailureFormula::All(own().collect()),

@@ -30,13 +30,13 @@ pub struct WriteLatency {
 }
 
 /// The machines that can hold copies, by domain of the spread; one for each zone.
-struct CopyDistances<'a> {
+struct ReplicaDistances<'a> {
     design: &'a Design,
     domains: BTreeMap<String, Vec<&'a Node>>,
     copies: usize,
 }
 
-impl<'a> CopyDistances<'a> {
+impl<'a> ReplicaDistances<'a> {
     fn of(design: &'a Design, spread: Domain, replicas: u32) -> Self {
         let mut domains: BTreeMap<String, Vec<&Node>> = BTreeMap::new();
         for at in design.nodes_with_role(Role::Worker) {
@@ -135,7 +135,7 @@ pub(super) fn write_latencies(design: &Design, data: &PlanningData) -> Vec<Write
     let Some(storage) = &spec.storage else {
         return Vec::new();
     };
-    let ground = CopyDistances::of(design, storage.spread, storage.replicas);
+    let ground = ReplicaDistances::of(design, storage.spread, storage.replicas);
     if ground.copies == 0 {
         return Vec::new();
     }

@@ -5,13 +5,13 @@
 //! pending already. Control planes and load balancers are few, and each is evaluated.
 
 use crate::design::{Design, LostParts};
-use crate::placement::{Luck, OtherPlaces, PodPlacement, VolumeCopies};
+use crate::placement::{Luck, OtherPlaces, PodPlacement, VolumeReplicas};
 use quorate_manifest::manifest::Role;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A node's copies of a workload's volumes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-struct CopiesHere {
+struct NodeReplicas {
     /// The fewest copies that one of these volumes has.
     fewest: Option<usize>,
     /// Volumes with their only copy here: those of pods that are here, and others.
@@ -25,7 +25,7 @@ struct CopiesHere {
 const EACH_WITH_MOVES: usize = 100;
 
 /// By node, then by workload.
-type CopiesByNode = Vec<BTreeMap<usize, CopiesHere>>;
+type ReplicasByNode = Vec<BTreeMap<usize, NodeReplicas>>;
 
 /// For each node the number of its kind. None: its loss is like no other.
 pub(super) fn equal_losses(
@@ -73,13 +73,13 @@ pub(super) fn equal_losses(
     kinds
 }
 
-fn copies_by_node(placement: &PodPlacement) -> CopiesByNode {
-    let mut found = CopiesByNode::new();
+fn copies_by_node(placement: &PodPlacement) -> ReplicasByNode {
+    let mut found = ReplicasByNode::new();
     found.resize_with(placement.input.nodes.len(), BTreeMap::new);
     for volume in &placement.volumes {
         let nodes = volume.nodes();
         let pod = placement.pods[volume.workload][volume.number];
-        if let Some(node) = pod.filter(|_| volume.copies == Some(VolumeCopies::NoRoom)) {
+        if let Some(node) = pod.filter(|_| volume.copies == Some(VolumeReplicas::NoRoom)) {
             found[node].entry(volume.workload).or_default().idle += 1;
         }
         for node in nodes {

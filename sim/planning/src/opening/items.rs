@@ -97,7 +97,7 @@ fn items_of(fact: &ClusterFact, recording: &RunRecording) -> Vec<PictureItem> {
             let label = counted(&format!("{}{primary}", pod.workload), *count);
             item(slot, ItemShape::Pod, &label, pod_state(pod))
         }
-        ClusterFact::DataGuard(copy, count) => {
+        ClusterFact::VolumeReplicas(copy, count) => {
             let state = match copy.state {
                 None => (Lost, "lost"),
                 Some(VolumeReplicaState::Unknown) => (Unknown, "not in use"),

@@ -1,14 +1,14 @@
-//! Hands a loss to the evaluator of `quorate_losses`, and applies its outcome to a placement.
+//! Hands a loss to the evaluator of `quorate_impact`, and applies its outcome to a placement.
 
 use super::{PodPlacement, SEED};
 use crate::design::LostParts;
-use quorate_impact::evaluator::{CauseKind, Fate, Loss, Outcome};
+use quorate_impact::evaluator::{CauseKind, Fate, Loss, LossOutcome};
 use quorate_placement::{Pod, TemplateId};
 
 /// What a loss has done to a placement.
 pub(crate) struct Aftermath {
     pub(crate) placement: PodPlacement,
-    pub(crate) outcome: Outcome,
+    pub(crate) outcome: LossOutcome,
 }
 
 impl Aftermath {

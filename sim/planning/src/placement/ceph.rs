@@ -28,7 +28,7 @@ pub struct RemainingMonitors {
 
 /// Ceph after a loss.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct CephState {
+pub(super) struct CephAfterLoss {
     pub(super) monitors: RemainingMonitors,
     /// The copies that the worst placement group has left.
     pub(super) copies_left: u32,
@@ -113,7 +113,7 @@ impl SchedulerInput {
     }
 
     /// None without Ceph.
-    pub(super) fn ceph_after(&self, lost: &LostParts) -> Option<CephState> {
+    pub(super) fn ceph_after(&self, lost: &LostParts) -> Option<CephAfterLoss> {
         let storage = self.ceph()?;
         let places = self.ceph_places(lost, |node| node.stores);
         let damaged = places.iter().filter(|place| place.lost > 0).count() as u32;
@@ -122,7 +122,7 @@ impl SchedulerInput {
             .iter()
             .filter(|place| place.lost < place.nodes)
             .count() as u32;
-        Some(CephState {
+        Some(CephAfterLoss {
             monitors: remaining_monitors(&self.ceph_places(lost, |node| node.takes_pods)),
             copies_left: whole.saturating_sub(damaged),
             can_rebuild: damaged < whole && alive >= storage.replicas_to_write(),

@@ -1,8 +1,8 @@
-//! Describes a design to the evaluator of `quorate_losses`, which also judges dumps.
+//! Describes a design to the evaluator of `quorate_impact`, which also judges dumps.
 
 use super::PodPlacement;
 use crate::design::Design;
-use quorate_impact::evaluator::{Behavior, Evaluator, Gate, Replacement, VolumeMove};
+use quorate_impact::evaluator::{Behavior, BlockingWebhook, Evaluator, Replacement, VolumeMove};
 use quorate_manifest::manifest::{Cluster, Role, Workload};
 use quorate_placement::TemplateId;
 use quorate_rules::ZoneHealth;
@@ -71,7 +71,7 @@ fn volume_move(spec: &Cluster, workload: &Workload, settings: &KubeSettings) -> 
     }
 }
 
-fn gates(workloads: &[Workload], placement: &PodPlacement) -> Vec<Gate> {
+fn gates(workloads: &[Workload], placement: &PodPlacement) -> Vec<BlockingWebhook> {
     let mut admitted = BTreeMap::<_, BTreeMap<_, _>>::new();
     for (at, workload) in workloads.iter().enumerate() {
         for webhook in workload.webhooks() {
@@ -81,11 +81,11 @@ fn gates(workloads: &[Workload], placement: &PodPlacement) -> Vec<Gate> {
     }
     let gates = admitted.into_iter().map(|((name, backends), templates)| {
         let serving = (0..workloads.len()).filter(|at| backends.contains(&workloads[*at].name));
-        Gate {
+        BlockingWebhook {
             title: format!("webhook {name}"),
             pods: Some(serving.flat_map(|at| placement.running_pods(at)).collect()),
             templates,
-            ..Gate::default()
+            ..BlockingWebhook::default()
         }
     });
     gates.collect()

@@ -6,7 +6,7 @@
 //! cluster the scheduler also places all pods with other seeds. One pod can be elsewhere in each of
 //! those placements, too.
 
-use super::{PodPlacement, SEED, VolumeCopies};
+use super::{PodPlacement, SEED, VolumeReplicas};
 use crate::design::{Design, LostParts};
 use quorate_placement::{Cluster, NodeId, Pod, TemplateId};
 use std::cell::OnceCell;
@@ -210,8 +210,8 @@ impl PodPlacement {
             let mut volumes = moved.volumes.iter_mut();
             let volume = volumes.find(|it| (it.workload, it.number) == (workload, id));
             match volume.and_then(|volume| volume.copies.as_mut()) {
-                Some(VolumeCopies::Local(node)) => *node = to,
-                Some(VolumeCopies::Whole(nodes)) if !nodes.contains(&to) => {
+                Some(VolumeReplicas::Local(node)) => *node = to,
+                Some(VolumeReplicas::Whole(nodes)) if !nodes.contains(&to) => {
                     let place = |node: usize| self.input.copy_place(node);
                     let near = nodes.iter().position(|node| place(*node) == place(to));
                     if let Some(copy) = nodes.get_mut(near.unwrap_or(0)) {

@@ -5,7 +5,7 @@
 
 use super::{Aftermath, PodPlacement};
 use crate::design::LostParts;
-use quorate_impact::evaluator::{Loss, Outcome};
+use quorate_impact::evaluator::{Loss, LossOutcome};
 use quorate_placement::{NodeId, NodeState, Pod};
 use std::collections::BTreeSet;
 
@@ -36,7 +36,7 @@ impl PodPlacement {
         all
     }
 
-    fn order_may_matter(&self, lost: &LostParts, outcome: &Outcome) -> bool {
+    fn order_may_matter(&self, lost: &LostParts, outcome: &LossOutcome) -> bool {
         let scheduled = &outcome.scheduled;
         if scheduled.bound.is_empty() {
             return false;

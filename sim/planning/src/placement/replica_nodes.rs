@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The remaining nodes with storage.
-pub(super) struct CopyNodes {
+pub(super) struct ReplicaNodes {
     /// Bytes on each node.
     stored: Vec<u64>,
     /// Bytes that each node can hold.
@@ -19,7 +19,7 @@ pub(super) struct CopyNodes {
     may_share: bool,
 }
 
-impl CopyNodes {
+impl ReplicaNodes {
     pub(super) fn new(
         stored: Vec<u64>,
         rooms: Vec<u64>,

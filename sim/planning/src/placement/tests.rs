@@ -1,9 +1,9 @@
 //! Compares placements of pods and copies of volumes with expected ones.
 
-mod copies;
 mod loops;
 mod luck;
 mod tight;
+mod volume_replicas;
 
 pub(crate) use loops::any_design;
 

@@ -4,7 +4,7 @@
 //! data locality), the others in places without a copy, the least filled node first. A local volume
 //! is on its pod's first node. `ceph` has what differs for Ceph. Does not know how long a rebuild takes.
 
-use super::copy_nodes::CopyNodes;
+use super::replica_nodes::ReplicaNodes;
 use super::{PodPlacement, RemainingMonitors, SchedulerInput};
 use quorate_manifest::manifest::{Domain, StorageEngine};
 use schemars::JsonSchema;
@@ -21,14 +21,14 @@ pub struct PlacedVolume {
     /// Its size in bytes.
     pub bytes: u64,
     /// Its copies; none: its pod never had a node, so there is no volume.
-    pub copies: Option<VolumeCopies>,
+    pub copies: Option<VolumeReplicas>,
 }
 
 /// The copies of a volume, by index of their nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "Copies")]
-pub enum VolumeCopies {
+pub enum VolumeReplicas {
     /// A complete copy on each of these nodes.
     Whole(Vec<usize>),
     /// Divided over all nodes with storage.
@@ -43,9 +43,9 @@ impl PlacedVolume {
     /// The nodes with a whole copy.
     pub(crate) fn nodes(&self) -> &[usize] {
         match &self.copies {
-            Some(VolumeCopies::Whole(nodes)) => nodes,
-            Some(VolumeCopies::Local(node)) => std::slice::from_ref(node),
-            Some(VolumeCopies::Parts | VolumeCopies::NoRoom) | None => &[],
+            Some(VolumeReplicas::Whole(nodes)) => nodes,
+            Some(VolumeReplicas::Local(node)) => std::slice::from_ref(node),
+            Some(VolumeReplicas::Parts | VolumeReplicas::NoRoom) | None => &[],
         }
     }
 }
@@ -135,7 +135,7 @@ impl PodPlacement {
             node.filter(|_| volume.copies.is_none())
         };
         if made.iter().any(|volume| new_node(volume).is_some()) {
-            let mut nodes = self.copy_nodes(&made);
+            let mut nodes = self.replica_nodes(&made);
             // When Ceph is full, no volume takes writes.
             let bytes = made.iter().map(|volume| volume.bytes);
             let ceph_holds = self.input.ceph_holds(bytes.fold(0, u64::saturating_add));
@@ -151,7 +151,7 @@ impl PodPlacement {
     }
 
     /// The remaining nodes with storage, and what these volumes have there.
-    fn copy_nodes(&self, volumes: &[PlacedVolume]) -> CopyNodes {
+    fn replica_nodes(&self, volumes: &[PlacedVolume]) -> ReplicaNodes {
         let mut stored = vec![0; self.input.nodes.len()];
         for volume in volumes {
             for node in volume.nodes() {
@@ -166,22 +166,22 @@ impl PodPlacement {
         };
         let places = (0..stored.len()).map(place).collect();
         let rooms = self.input.nodes.iter().map(|node| node.volume_room);
-        CopyNodes::new(stored, rooms.collect(), places, spread == Domain::Node)
+        ReplicaNodes::new(stored, rooms.collect(), places, spread == Domain::Node)
     }
 
     fn place_copies(
         &self,
         bytes: u64,
         beside: usize,
-        nodes: &mut CopyNodes,
+        nodes: &mut ReplicaNodes,
         ceph_holds: bool,
-    ) -> VolumeCopies {
+    ) -> VolumeReplicas {
         let placed = match &self.input.storage {
             None => nodes
                 .store(beside, bytes)
-                .then_some(VolumeCopies::Local(beside)),
+                .then_some(VolumeReplicas::Local(beside)),
             Some(storage) if storage.engine == StorageEngine::RookCeph => {
-                ceph_holds.then_some(VolumeCopies::Parts)
+                ceph_holds.then_some(VolumeReplicas::Parts)
             }
             Some(storage) => {
                 let mut copies = Vec::new();
@@ -191,10 +191,10 @@ impl PodPlacement {
                 let missing = storage.replicas as usize - copies.len();
                 let further = nodes.choose(&copies, missing, bytes);
                 copies.extend(further);
-                (!copies.is_empty()).then_some(VolumeCopies::Whole(copies))
+                (!copies.is_empty()).then_some(VolumeReplicas::Whole(copies))
             }
         };
-        placed.unwrap_or(VolumeCopies::NoRoom)
+        placed.unwrap_or(VolumeReplicas::NoRoom)
     }
 
     /// The state of a volume, before anything is rebuilt.
@@ -203,7 +203,7 @@ impl PodPlacement {
         let storage = self.input.storage.as_ref();
         let left = match self
             .ceph
-            .filter(|_| volume.copies == Some(VolumeCopies::Parts))
+            .filter(|_| volume.copies == Some(VolumeReplicas::Parts))
         {
             Some(ceph) => ceph.copies_left,
             None => volume
@@ -220,7 +220,7 @@ impl PodPlacement {
             workload: volume.workload,
             replicas: storage.map_or(1, |storage| storage.replicas),
             left,
-            fits: volume.copies != Some(VolumeCopies::NoRoom),
+            fits: volume.copies != Some(VolumeReplicas::NoRoom),
             readable: works,
             writable: works,
             awaits_rebuild: !works
@@ -237,7 +237,7 @@ impl PodPlacement {
         let Some(storage) = &self.input.storage else {
             return Vec::new();
         };
-        let mut nodes_left = self.copy_nodes(&self.volumes);
+        let mut nodes_left = self.replica_nodes(&self.volumes);
         let (surviving, target) = self.input.surviving_copies(&self.lost, storage.replicas);
         let is_damaged = self.ceph.is_some_and(|ceph| ceph.is_damaged);
         let remaining = || {
@@ -248,7 +248,7 @@ impl PodPlacement {
         for (at, volume) in self.volumes.iter().enumerate() {
             let state = self.state(volume);
             let (bytes, onto, homeless) = match &volume.copies {
-                Some(VolumeCopies::Whole(nodes))
+                Some(VolumeReplicas::Whole(nodes))
                     if state.left > 0 && state.left < state.replicas =>
                 {
                     let left = nodes.iter().copied().filter(|n| self.lost.leaves(*n));
@@ -258,16 +258,16 @@ impl PodPlacement {
                     let copied = onto.len() as u32;
                     (volume.bytes * u64::from(copied), onto, missing - copied)
                 }
-                Some(VolumeCopies::Parts) if state.left > 0 && is_damaged => {
+                Some(VolumeReplicas::Parts) if state.left > 0 && is_damaged => {
                     let share = (f64::from(target) - surviving).max(0.0);
                     let bytes = libm::round(volume.bytes as f64 * share) as u64;
                     (bytes, remaining().collect(), storage.replicas - target)
                 }
                 Some(
-                    VolumeCopies::Whole(_)
-                    | VolumeCopies::Parts
-                    | VolumeCopies::Local(_)
-                    | VolumeCopies::NoRoom,
+                    VolumeReplicas::Whole(_)
+                    | VolumeReplicas::Parts
+                    | VolumeReplicas::Local(_)
+                    | VolumeReplicas::NoRoom,
                 )
                 | None => continue,
             };

@@ -1,4 +1,4 @@
-//! The distribution of the times at which lost pods are back. `quorate_losses` says what each pod waits
+//! The distribution of the times at which lost pods are back. `quorate_impact` says what each pod waits
 //! for; this adds what is random: the phase of leases, the order of taints, and the start of a container.
 
 use super::{DisplacedPod, InterruptedWorkload, LOSSES, RecoveryTimes};

@@ -50,7 +50,7 @@ fn observe(manifest: &Arc<Manifest>, journal: &[JournalEntry], world: &Observati
     let task = Task {
         manifest: Arc::clone(manifest),
         mode: Mode::Observe,
-        patience: Span::from_secs(600),
+        repair_timeout: Span::from_secs(600),
         limits: RunLimits::new(QuorumRules { version, policy }),
         seed: Seed(1),
         uid: 7,

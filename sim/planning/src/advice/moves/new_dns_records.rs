@@ -17,7 +17,7 @@ struct NamePlace {
     new: Option<PatchOperation>,
 }
 
-pub(super) fn new_names(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
+pub(super) fn new_dns_records(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
     let spec = &manifest.spec;
     for balancer in &spec.load_balancers {
         if spec

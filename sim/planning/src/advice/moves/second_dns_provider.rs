@@ -5,7 +5,7 @@ use quorate_manifest::manifest::{Dns, Manifest, Provider, ProviderKind};
 use serde_json::json;
 
 /// One change for each provider that could answer for the names, too. Without one, name servers are added.
-pub(in crate::advice) fn second_names(manifest: &Manifest) -> Vec<ManifestChange> {
+pub(in crate::advice) fn second_dns_provider(manifest: &Manifest) -> Vec<ManifestChange> {
     let spec = &manifest.spec;
     let Some(first) = spec.dns.first() else {
         return Vec::new();

@@ -18,7 +18,7 @@ fn with_data(replicas: u32) -> Value {
 
 fn whole(volume: &PlacedVolume) -> &[usize] {
     match &volume.copies {
-        Some(VolumeCopies::Whole(nodes)) => nodes,
+        Some(VolumeReplicas::Whole(nodes)) => nodes,
         other => panic!("whole copies: {other:?}"),
     }
 }
@@ -93,7 +93,7 @@ fn local_volume_stays_on_the_first_node() {
     let design = design(&POOLS, &with_data(1), &Value::Null);
     let placed = PodPlacement::scheduled(&design, &LostParts::default());
     let node = placed.pods[0][0].expect("there is room");
-    assert_eq!(placed.volumes[0].copies, Some(VolumeCopies::Local(node)));
+    assert_eq!(placed.volumes[0].copies, Some(VolumeReplicas::Local(node)));
     assert_eq!(placed.pod_counts(0).running, 1);
     let after = placed.after_loss(&lost(&design, "a"));
     assert_eq!(after.pods[0], [None], "it runs on no other node");
@@ -118,7 +118,7 @@ fn ceph_is_writable_down_to_min_size() {
         let storage = json!({"engine": "rook-ceph", "replicas": replicas, "spread": "provider"});
         let design = design(&four, &with_data(1), &storage);
         let placed = PodPlacement::scheduled(&design, &LostParts::default());
-        assert_eq!(placed.volumes[0].copies, Some(VolumeCopies::Parts));
+        assert_eq!(placed.volumes[0].copies, Some(VolumeReplicas::Parts));
         let mut gone = LostParts::default();
         for name in &lost_of {
             gone.nodes.extend(lost(&design, name).nodes);
