@@ -168,13 +168,13 @@ pub(crate) async fn get<T: DeserializeOwned>(
     route: ApiRoute,
     object: ClusterObject,
 ) -> NodeResult<Lookup<T>> {
-    let answer = node.step(NodeStep::Api(route, ClusterRequest::Get(object)));
-    let answer = answer.await?;
-    Ok(match serde_json::from_str(&answer.output) {
-        Ok(object) if !answer.has_failed => Lookup::Found(object),
-        Err(error) if !answer.has_failed => Lookup::Unknown(error.to_string()),
-        _ if answer.errors.contains("(NotFound)") => Lookup::Missing,
-        _ => Lookup::Unknown(first_lines(answer.errors.lines(), 1)),
+    let response = node.step(NodeStep::Api(route, ClusterRequest::Get(object)));
+    let response = response.await?;
+    Ok(match serde_json::from_str(&response.output) {
+        Ok(object) if !response.has_failed => Lookup::Found(object),
+        Err(error) if !response.has_failed => Lookup::Unknown(error.to_string()),
+        _ if response.errors.contains("(NotFound)") => Lookup::Missing,
+        _ => Lookup::Unknown(first_lines(response.errors.lines(), 1)),
     })
 }
 
@@ -224,8 +224,8 @@ pub(crate) async fn answers_by(node: &mut NodeSession<'_>, route: ApiRoute) -> N
     if node.files().text(paths::ADMIN_CONF).is_none() {
         return Ok(false);
     }
-    let answer = node.step(NodeStep::Api(route, ClusterRequest::IsReady));
-    Ok(answer.await?.output.trim() == "ok")
+    let response = node.step(NodeStep::Api(route, ClusterRequest::IsReady));
+    Ok(response.await?.output.trim() == "ok")
 }
 
 /// Whether it gets ready within so many seconds.
@@ -317,8 +317,8 @@ pub(crate) async fn change_cluster_info(
             }
             let data = json!({"data": {"kubeconfig": new.to_string()}});
             let request = ClusterRequest::Patch(cluster_info(), data);
-            let answer = node.step(NodeStep::Api(ApiRoute::Local, request)).await?;
-            if !answer.has_failed {
+            let response = node.step(NodeStep::Api(ApiRoute::Local, request)).await?;
+            if !response.has_failed {
                 return Ok(());
             }
         }

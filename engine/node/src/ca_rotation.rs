@@ -126,10 +126,10 @@ async fn take_step(
     if is_control_plane {
         // Each API server adds its authorities to this ConfigMap, and removes none.
         let map = api::system_map("extension-apiserver-authentication");
-        let answer = node
+        let response = node
             .step(NodeStep::Api(ApiRoute::Local, ClusterRequest::Delete(map)))
             .await?;
-        if answer.has_failed && !answer.errors.contains("(NotFound)") {
+        if response.has_failed && !response.errors.contains("(NotFound)") {
             let why = "cannot delete the ConfigMap extension-apiserver-authentication";
             return node.fail(ErrorClass::Retryable, why);
         }

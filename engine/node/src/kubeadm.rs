@@ -154,29 +154,29 @@ impl KubeadmRun {
     /// Runs it, and reads the facts again that it may have changed.
     pub(crate) async fn attempt(self, node: &mut NodeSession<'_>) -> NodeResult<NodeResponse> {
         let changes_node = self.command.changes_node();
-        let answer = node.step(NodeStep::Kubeadm(self)).await?;
+        let response = node.step(NodeStep::Kubeadm(self)).await?;
         if changes_node {
             node.read_facts(None).await?;
         }
-        Ok(answer)
+        Ok(response)
     }
 
     /// The same where it has to succeed. Returns its output.
     pub(crate) async fn run(self, node: &mut NodeSession<'_>) -> NodeResult<String> {
         let command = self.command.clone();
-        let answer = self.attempt(node).await?;
+        let response = self.attempt(node).await?;
         // The output of the others may be secret.
         let log = if command.changes_node() {
-            &answer.output
+            &response.output
         } else {
-            &answer.errors
+            &response.errors
         };
         let is_worker = !node.has_pod(Component::ApiServer);
-        if answer.has_failed && !errors::is_harmless(&command, is_worker, log) {
+        if response.has_failed && !errors::is_harmless(&command, is_worker, log) {
             let (class, why) = errors::explain(log, node.config().brings_images());
             return node.fail(class, why);
         }
-        Ok(answer.output)
+        Ok(response.output)
     }
 }
 
@@ -227,9 +227,9 @@ pub(crate) async fn upload_config(
 
 /// Undoes an interrupted init or join.
 pub(crate) async fn reset(node: &mut NodeSession<'_>) -> NodeResult {
-    let answer = command(node, KubeadmCommand::Reset).attempt(node).await?;
-    if answer.has_failed {
-        let words = errors::last_lines(&answer.output, 2);
+    let response = command(node, KubeadmCommand::Reset).attempt(node).await?;
+    if response.has_failed {
+        let words = errors::last_lines(&response.output, 2);
         node.note(format!("kubeadm reset: {words}"));
     }
     for component in Component::ALL {

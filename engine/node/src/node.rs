@@ -198,8 +198,8 @@ impl<'a> NodeSession<'a> {
         names: Vec<String>,
     ) -> NodeResult {
         let patterns = [&texts[..], &names].concat();
-        let answer = self.step(NodeStep::Read { lock, texts, names }).await?;
-        self.files.update(patterns.iter(), answer.files);
+        let response = self.step(NodeStep::Read { lock, texts, names }).await?;
+        self.files.update(patterns.iter(), response.files);
         Ok(())
     }
 
@@ -211,12 +211,12 @@ impl<'a> NodeSession<'a> {
 
     /// The same for a command that has to succeed. `what` follows "cannot" in the error.
     pub(crate) async fn require(&mut self, step: NodeStep, what: &str) -> NodeResult<String> {
-        let answer = self.step(step).await?;
-        if answer.has_failed {
-            let words = first_lines(answer.errors.lines(), 3);
+        let response = self.step(step).await?;
+        if response.has_failed {
+            let words = first_lines(response.errors.lines(), 3);
             return self.fail(ErrorClass::Retryable, format!("cannot {what}: {words}"));
         }
-        Ok(answer.output)
+        Ok(response.output)
     }
 
     /// Sends the changes that wait. An error of the procedure would drop them, as an interruption does.
@@ -229,10 +229,10 @@ impl<'a> NodeSession<'a> {
     }
 
     async fn send(&mut self, step: &NodeStep) -> NodeResult<NodeResponse> {
-        let answer = self.driver.step(self.title, step).await;
-        self.is_cut_off |= answer.is_err();
-        self.now = answer.as_ref().map_or(self.now, |it| it.at);
-        answer
+        let response = self.driver.step(self.title, step).await;
+        self.is_cut_off |= response.is_err();
+        self.now = response.as_ref().map_or(self.now, |it| it.at);
+        response
     }
 
     /// Whether a step has had no answer. It may still be running.

@@ -67,13 +67,13 @@ pub(crate) async fn take_back(node: &mut NodeSession<'_>) -> NodeResult<bool> {
     let Some(server) = own_server(node) else {
         return Ok(true);
     };
-    let answer = node.step(NodeStep::UseServer(server.clone())).await?;
+    let response = node.step(NodeStep::UseServer(server.clone())).await?;
     // The status is the 18th field (HAProxy's management guide, 9.1).
     let is_up = |line: &str| {
         let fields: Vec<_> = line.split(',').collect();
         fields.len() >= 18 && fields[..2] == ["api", &server] && fields[17].starts_with("UP")
     };
-    Ok(answer.has_failed || answer.output.lines().any(is_up))
+    Ok(response.has_failed || response.output.lines().any(is_up))
 }
 
 /// Waits until the proxy uses the node's own API server, so that the kubelet is never newer than its API server.

@@ -265,9 +265,9 @@ impl<'a, 'b> Restoration<'a, 'b> {
             arguments.extend(["--bump-revision=1000000000", "--mark-compacted"].map(str::to_owned));
         }
         let arguments: Vec<_> = arguments.iter().map(String::as_str).collect();
-        let answer = self.tool(&arguments).await?;
-        if answer.has_failed {
-            let words = first_lines(answer.errors.lines().rev(), 3);
+        let response = self.tool(&arguments).await?;
+        if response.has_failed {
+            let words = first_lines(response.errors.lines().rev(), 3);
             let why = format!("etcd's tool cannot restore the data: {words}");
             return self.node.fail(ErrorClass::Retryable, why);
         }

@@ -77,12 +77,12 @@ async fn check_etcd(
         return Ok(());
     }
     let list = NodeStep::Api(ApiRoute::Local, ClusterRequest::ListEtcdImages);
-    let answer = node.step(list).await?;
-    if answer.has_failed || answer.output.trim().is_empty() {
+    let response = node.step(list).await?;
+    if response.has_failed || response.output.trim().is_empty() {
         let why = "cannot read the versions of etcd in the cluster";
         return node.fail(ErrorClass::Retryable, why);
     }
-    let versions = answer.output.lines().filter_map(etcd_version);
+    let versions = response.output.lines().filter_map(etcd_version);
     match versions.filter(|(minor, _)| *minor == 5).min() {
         Some((_, patch)) if patch < SAFE_ETCD_3_5 => {
             let minor = from.rsplit_once('.').map_or(from, |(minor, _)| minor);

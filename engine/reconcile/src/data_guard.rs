@@ -75,8 +75,8 @@ impl<'a> DataGuard<'a> {
         let data = &cluster.data;
         let mut volumes_on: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for (index, volume) in data.volumes.iter().enumerate() {
-            for copy in &volume.copies {
-                volumes_on.entry(&copy.machine).or_default().push(index);
+            for replica in &volume.copies {
+                volumes_on.entry(&replica.machine).or_default().push(index);
             }
         }
         for node in &data.nodes {
@@ -103,13 +103,13 @@ impl<'a> DataGuard<'a> {
     /// misses it. None if the cluster did not answer.
     #[must_use]
     pub fn observed(observed: &'a Observation) -> Option<Self> {
-        let mut copies = Self::of(observed.cluster()?);
-        let machines = copies.volumes_on.keys().copied();
+        let mut data_guard = Self::of(observed.cluster()?);
+        let machines = data_guard.volumes_on.keys().copied();
         let off: Vec<_> = machines
             .filter(|machine| observed.is_off(machine))
             .collect();
-        copies.distrust(off);
-        Some(copies)
+        data_guard.distrust(off);
+        Some(data_guard)
     }
 
     /// What the cluster showed.
@@ -170,8 +170,8 @@ impl<'a> DataGuard<'a> {
                         )
                     })
                     .collect();
-                for (index, copies) in made {
-                    self.moved[index] += copies;
+                for (index, replicas) in made {
+                    self.moved[index] += replicas;
                 }
                 return;
             }
@@ -212,8 +212,11 @@ impl<'a> DataGuard<'a> {
 
     /// Whether the copy of a volume on this machine serves it now, or may.
     fn serves(&self, volume: &VolumeView, machine: &ResourceId) -> bool {
-        let mut own = volume.copies.iter().filter(|copy| copy.machine == *machine);
-        own.any(|copy| match (self.service(machine), copy.state) {
+        let mut own = volume
+            .copies
+            .iter()
+            .filter(|replica| replica.machine == *machine);
+        own.any(|replica| match (self.service(machine), replica.state) {
             (Service::Up, VolumeReplicaState::Good | VolumeReplicaState::Unknown)
             | (Service::Drained, VolumeReplicaState::Good) => true,
             (_, VolumeReplicaState::Rebuilding)
@@ -230,11 +233,14 @@ impl<'a> DataGuard<'a> {
 
     /// Whether a volume has a good copy on another machine that works. A drain leaves its disk as it is.
     fn survives(&self, index: usize, machine: &ResourceId) -> bool {
-        let mut copies = self.data.volumes[index].copies.iter();
+        let mut replicas = self.data.volumes[index].copies.iter();
         self.moved[index] > 0
-            || copies.any(|copy| {
-                let works = matches!(self.service(&copy.machine), Service::Up | Service::Drained);
-                works && copy.state == VolumeReplicaState::Good && copy.machine != *machine
+            || replicas.any(|replica| {
+                let works = matches!(
+                    self.service(&replica.machine),
+                    Service::Up | Service::Drained
+                );
+                works && replica.state == VolumeReplicaState::Good && replica.machine != *machine
             })
     }
 
@@ -244,14 +250,14 @@ impl<'a> DataGuard<'a> {
     /// wait for each other for ever.
     fn count(&self, index: usize, besides: Option<&ResourceId>, state: VolumeReplicaState) -> u32 {
         let drained_count = besides.is_some_and(|own| self.service(own) == Service::Drained);
-        let copies = self.data.volumes[index].copies.iter();
-        let counted = copies.filter(|copy| {
-            let works = match self.service(&copy.machine) {
+        let replicas = self.data.volumes[index].copies.iter();
+        let counted = replicas.filter(|replica| {
+            let works = match self.service(&replica.machine) {
                 Service::Up => true,
                 Service::Drained => drained_count,
                 Service::Down | Service::Emptied => false,
             };
-            works && copy.state == state && Some(&copy.machine) != besides
+            works && replica.state == state && Some(&replica.machine) != besides
         });
         let moved = self.moved[index] * u32::from(state == VolumeReplicaState::Good);
         counted.count() as u32 + moved

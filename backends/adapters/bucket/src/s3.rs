@@ -58,12 +58,12 @@ impl S3Bucket {
     /// If the file cannot be written, or as for every request. Then a part of it may be there.
     pub async fn get_file(&self, key: &str, path: &Path) -> Result<bool, ObjectError> {
         let unwritable = |error| ObjectError::Refused(format!("{}: {error}", path.display()));
-        let Some(mut answer) = self.read(key).await? else {
+        let Some(mut response) = self.read(key).await? else {
             return Ok(false);
         };
         let mut file = File::create_new(path).await.map_err(unwritable)?;
         let mut bytes = 0;
-        while let Some(part) = next_part(key, &mut answer).await? {
+        while let Some(part) = next_part(key, &mut response).await? {
             bytes += part.len() as u64;
             if bytes > FILE_BYTES_MAX {
                 return Err(too_long(key, FILE_BYTES_MAX));
@@ -75,11 +75,11 @@ impl S3Bucket {
     }
 
     async fn read(&self, key: &str) -> Result<Option<Response>, ObjectError> {
-        let answer = self.send(S3Request::new(Method::GET, key)).await?;
-        match answer.status() {
-            StatusCode::OK => Ok(Some(answer)),
+        let response = self.send(S3Request::new(Method::GET, key)).await?;
+        match response.status() {
+            StatusCode::OK => Ok(Some(response)),
             status => {
-                let body = text(key, answer).await.unwrap_or_default();
+                let body = text(key, response).await.unwrap_or_default();
                 let absent = status == StatusCode::NOT_FOUND;
                 // The bucket itself may be missing.
                 match absent && code(&body).as_deref() != Some("NoSuchBucket") {
@@ -98,14 +98,14 @@ impl S3Bucket {
         body: Body,
         length: u64,
     ) -> Result<bool, ObjectError> {
-        let answer = self
+        let response = self
             .send(S3Request::put(key, creates, body, length))
             .await?;
-        match answer.status() {
+        match response.status() {
             StatusCode::OK => Ok(true),
             StatusCode::PRECONDITION_FAILED if creates => Ok(false),
             status => {
-                let body = text(key, answer).await.unwrap_or_default();
+                let body = text(key, response).await.unwrap_or_default();
                 Err(refusal(key, status.as_u16(), &body))
             }
         }
@@ -126,7 +126,7 @@ impl ObjectStore for S3Bucket {
 
     async fn get(&self, key: &str) -> Result<Option<Vec<u8>>, ObjectError> {
         match self.read(key).await? {
-            Some(answer) => Ok(Some(request::body(key, answer, MEMORY_BYTES_MAX).await?)),
+            Some(response) => Ok(Some(request::body(key, response, MEMORY_BYTES_MAX).await?)),
             None => Ok(None),
         }
     }
@@ -140,9 +140,9 @@ impl ObjectStore for S3Bucket {
                 query.push(("continuation-token", next.as_str()));
             }
             query.extend([("list-type", "2"), ("prefix", whole.as_str())]);
-            let answer = self.send(S3Request::list(&query)).await?;
-            let status = answer.status();
-            let body = text(prefix, answer).await?;
+            let response = self.send(S3Request::list(&query)).await?;
+            let status = response.status();
+            let body = text(prefix, response).await?;
             bytes += body.len() as u64;
             if bytes > MEMORY_BYTES_MAX {
                 return Err(too_long(prefix, MEMORY_BYTES_MAX));
@@ -163,12 +163,12 @@ impl ObjectStore for S3Bucket {
     }
 
     async fn delete(&self, key: &str) -> Result<(), ObjectError> {
-        let answer = self.send(S3Request::new(Method::DELETE, key)).await?;
-        let status = answer.status();
+        let response = self.send(S3Request::new(Method::DELETE, key)).await?;
+        let status = response.status();
         if status.is_success() || status == StatusCode::NOT_FOUND {
             return Ok(());
         }
-        let body = text(key, answer).await.unwrap_or_default();
+        let body = text(key, response).await.unwrap_or_default();
         Err(refusal(key, status.as_u16(), &body))
     }
 }

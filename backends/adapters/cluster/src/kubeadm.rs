@@ -36,12 +36,12 @@ impl<R: JobRunner> ClusterAdapter<R> {
             call,
             machine: call.target.machine(),
         };
-        let answer = quorate_node::answer_call(&cluster, &self.manifest, call);
+        let response = quorate_node::answer_call(&cluster, &self.manifest, call);
         if call.verb != Verb::AddLearner {
-            return answer.await;
+            return response.await;
         }
         tokio::select! {
-            done = answer => done,
+            done = response => done,
             () = Box::pin(self.watch(call)) => unreachable!("the observation never ends"),
         }
     }
@@ -76,8 +76,8 @@ impl<R: JobRunner> RealCluster<'_, R> {
 }
 
 impl<R: JobRunner> ClusterDriver for RealCluster<'_, R> {
-    fn node(&self, machine: &ResourceId, patience: Span) -> NodeResult<NodeSession<'_>> {
-        self.access.node(machine, &self.call.addresses, patience)
+    fn node(&self, machine: &ResourceId, timeout: Span) -> NodeResult<NodeSession<'_>> {
+        self.access.node(machine, &self.call.addresses, timeout)
     }
 
     fn now(&self) -> Time {

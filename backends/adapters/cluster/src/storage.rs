@@ -83,13 +83,13 @@ impl<R: JobRunner> ClusterAccess<R> {
     /// The data of the cluster, from its answers.
     pub(crate) fn data_view(
         &self,
-        answers: &StorageAnswers,
+        responses: &StorageAnswers,
         nodes: &[Node],
         pods: &[Pod],
         addresses: &PublicAddresses,
     ) -> DataView {
         let places = Places::new(self.cluster(), nodes);
-        let volumes = &answers.volumes;
+        let volumes = &responses.volumes;
         let unlisted = |engine, error: &ApiError| {
             // Even a machine without a node may have copies.
             let machines = addresses.iter().map(|(machine, _)| machine);
@@ -98,23 +98,23 @@ impl<R: JobRunner> ClusterAccess<R> {
             unread(cause, machines.cloned().chain(places.workers()))
         };
         let mut systems = Vec::new();
-        match &answers.longhorn {
+        match &responses.longhorn {
             Ok(found) => systems.extend(found.iter().map(|it| it.view(&places, volumes, pods))),
             Err(error) => systems.push(unlisted("Longhorn", error)),
         }
-        match &answers.ceph {
+        match &responses.ceph {
             Ok(found) => systems.extend(found.iter().map(|it| it.view(&places, volumes))),
             Err(error) => systems.push(unlisted("Rook", error)),
         }
         let wanted = self.manifest.spec.storage.as_ref().map(|it| it.engine);
         let mut view = merge(systems, wanted);
         let mut local = local::volumes(&places, volumes, pods);
-        let databases = Databases::new(&answers.databases, &places, pods, volumes, &local);
+        let databases = Databases::new(&responses.databases, &places, pods, volumes, &local);
         let remnants = volumes.iter().filter(|it| databases.is_remnant(it));
         let remnants: Vec<_> = remnants.map(|volume| volume.name_any()).collect();
         local.retain(|volume| !remnants.contains(&volume.name));
         view.databases = databases.views();
-        view.bytes_to_copy += answers.databases.bytes_to_copy();
+        view.bytes_to_copy += responses.databases.bytes_to_copy();
         if self.manifest.spec.moves_volumes_with_proof() {
             view.writers = writers::by_machine(&places, pods, &local);
         }
@@ -163,10 +163,10 @@ impl<R: JobRunner> ClusterAccess<R> {
             Pages::nodes(&requests.client),
             Pages::pods(&requests.client, ListParams::default()),
         )?;
-        let (volumes, answers) = volumes_and_databases(requests).await?;
+        let (volumes, responses) = volumes_and_databases(requests).await?;
         let places = Places::new(self.cluster(), &nodes);
         let local = local::volumes(&places, &volumes, &pods);
-        let databases = Databases::new(&answers, &places, &pods, &volumes, &local);
+        let databases = Databases::new(&responses, &places, &pods, &volumes, &local);
         if verb == Verb::Retire {
             return databases.retire(requests, &places, machine).await;
         }

@@ -137,7 +137,7 @@ impl Rotation {
     pub fn handle_answer(
         &mut self,
         step: &RotationStep,
-        answer: Result<RotationAnswer, ApiError>,
+        response: Result<RotationAnswer, ApiError>,
     ) -> Vec<RotationStep> {
         let on_node = step.machine == self.node;
         assert!(
@@ -145,18 +145,18 @@ impl Rotation {
             "{step:?} is open"
         );
         match (self.phase.clone(), step.action) {
-            (RotationPhase::Making, RotationAction::MakeKey) => self.made(answer),
-            (RotationPhase::Announcing, RotationAction::Announce) => self.announced(step, answer),
-            (RotationPhase::Switching, RotationAction::Switch) => self.switched(answer),
+            (RotationPhase::Making, RotationAction::MakeKey) => self.made(response),
+            (RotationPhase::Announcing, RotationAction::Announce) => self.announced(step, response),
+            (RotationPhase::Switching, RotationAction::Switch) => self.switched(response),
             (RotationPhase::KeyUnknown { change, asked, why }, RotationAction::QueryKey) => {
-                self.key_queried(change, asked, why, answer)
+                self.key_queried(change, asked, why, response)
             }
-            (RotationPhase::Moving, RotationAction::MoveAddresses) => self.moved(answer),
+            (RotationPhase::Moving, RotationAction::MoveAddresses) => self.moved(response),
             (RotationPhase::Checking { asked }, RotationAction::CheckHandshake) => {
-                self.checked(step, asked, answer)
+                self.checked(step, asked, response)
             }
-            (RotationPhase::Confirming, RotationAction::Confirm) => self.confirmed(answer),
-            (RotationPhase::Dropping, RotationAction::DropOldKey) => self.dropped(step, answer),
+            (RotationPhase::Confirming, RotationAction::Confirm) => self.confirmed(response),
+            (RotationPhase::Dropping, RotationAction::DropOldKey) => self.dropped(step, response),
             // If this has failed, the dead man's switch restores the old key.
             (RotationPhase::Reverting { why }, RotationAction::Revert) => self.revert_peers(why),
             // If this has failed, the next update of the peer's links removes the new key.

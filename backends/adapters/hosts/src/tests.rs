@@ -205,9 +205,9 @@ async fn probe_reports_maintenance_only_with_a_window() {
         (maintenance(&[], "0s"), "security", Some(Some(()))),
     ] {
         let (hosts, asked) = hosts(&[probe], None, true);
-        let answer = hosts.with_maintenance(maintenance).call(&look).await;
-        let Ok(Reply::Machine(report)) = answer else {
-            panic!("{answer:?}")
+        let response = hosts.with_maintenance(maintenance).call(&look).await;
+        let Ok(Reply::Machine(report)) = response else {
+            panic!("{response:?}")
         };
         let report = report.maintenance;
         assert_eq!(report.map(|report| report.opens_s.map(drop)), found);

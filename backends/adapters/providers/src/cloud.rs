@@ -181,13 +181,13 @@ impl<V: VendorApi> CloudAdapter<V> {
     }
 
     async fn send_change(&self, change: &ApiChange) -> Result<(), ApiError> {
-        let answer = V::send_change(self, change).await?;
-        self.check_actions(&answer)
+        let response = V::send_change(self, change).await?;
+        self.check_actions(&response)
     }
 
     /// A successful answer may contain an action that has failed already.
-    fn check_actions(&self, answer: &Value) -> Result<(), ApiError> {
-        match V::failed_action(answer) {
+    fn check_actions(&self, response: &Value) -> Result<(), ApiError> {
+        match V::failed_action(response) {
             Some((work, why)) => {
                 let about = format!("{}: {work} failed", V::DIALECT.vendor);
                 Err(self.api.action_error(&why, &about))

@@ -109,7 +109,7 @@ impl VendorApi for DigitalOceanApi {
         {
             // The token lacks `account:read`.
             Err(error) if error.class == ErrorClass::Auth => return Ok(None),
-            answer => answer?,
+            response => response?,
         };
         // The account itself is the person's, and differs among the members of a team.
         Ok(account["team"]["uuid"]

@@ -352,7 +352,7 @@ impl VendorApi for GoogleApi {
         Ok(firewalls.iter().any(|it| it.body["network"] == network))
     }
 
-    fn failed_action(answer: &Value) -> Option<(String, ApiRefusal)> {
-        failed_operation(answer)
+    fn failed_action(response: &Value) -> Option<(String, ApiRefusal)> {
+        failed_operation(response)
     }
 }

@@ -231,8 +231,8 @@ impl VendorApi for HetznerApi {
         Ok(Vec::from_iter(firewalls::release(firewall)?))
     }
 
-    fn failed_action(answer: &Value) -> Option<(String, ApiRefusal)> {
-        failed_action(answer)
+    fn failed_action(response: &Value) -> Option<(String, ApiRefusal)> {
+        failed_action(response)
     }
 }
 

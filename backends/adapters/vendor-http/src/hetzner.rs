@@ -77,10 +77,12 @@ fn next_page(body: &Value) -> Option<QueryPairs> {
 }
 
 /// The failed action in a successful answer, and why it failed.
-pub fn failed_action(answer: &Value) -> Option<(String, ApiRefusal)> {
+pub fn failed_action(response: &Value) -> Option<(String, ApiRefusal)> {
     let many = ["actions", "next_actions"].into_iter();
-    let many = many.filter_map(|field| answer[field].as_array()).flatten();
-    let mut all = answer.get("action").into_iter().chain(many);
+    let many = many
+        .filter_map(|field| response[field].as_array())
+        .flatten();
+    let mut all = response.get("action").into_iter().chain(many);
     all.find_map(|action| {
         let why = refusal(action).filter(|_| action["status"] == "error")?;
         let command = action["command"].as_str().unwrap_or_default();

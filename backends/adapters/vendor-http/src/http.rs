@@ -205,8 +205,8 @@ impl ApiClient {
         query: &[(&str, &str)],
         field: Option<&str>,
     ) -> Result<T, ApiError> {
-        let answer = self.get(path, query).await?;
-        let read = field.map_or_else(|| typed(&answer), |field| typed_field(&answer, field));
+        let response = self.get(path, query).await?;
+        let read = field.map_or_else(|| typed(&response), |field| typed_field(&response, field));
         read.map_err(|error| self.unreadable(path, error))
     }
 

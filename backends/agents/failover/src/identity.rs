@@ -85,15 +85,15 @@ async fn is_refused(agent: &Client, is_witness: bool) -> bool {
         true => webhook::path(),
         false => "/api/v1/nodes".to_owned(),
     };
-    let answer = api::get::<Value>(agent, &format!("{path}?resourceVersion=0&limit=1")).await;
-    answer.is_err_and(|error| matches!(api::status_code(&error), Some(401 | 403 | 404)))
+    let response = api::get::<Value>(agent, &format!("{path}?resourceVersion=0&limit=1")).await;
+    response.is_err_and(|error| matches!(api::status_code(&error), Some(401 | 403 | 404)))
 }
 
 async fn new_token(admin: &Client) -> io::Result<String> {
     let path = format!("/api/v1/namespaces/{NAMESPACE}/serviceaccounts/{NAME}/token");
     let request = json!({"spec": {"expirationSeconds": TOKEN_LIFE.as_secs()}});
-    let answer: Value = api::post(admin, &path, &request).await?;
-    let token = answer["status"]["token"].as_str().map(str::to_owned);
+    let response: Value = api::post(admin, &path, &request).await?;
+    let token = response["status"]["token"].as_str().map(str::to_owned);
     token.ok_or_else(|| io::Error::other("the API server has issued no token"))
 }
 

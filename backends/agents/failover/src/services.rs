@@ -112,6 +112,6 @@ async fn ask_all(
     let others = machines.iter().filter(|it| **it != own);
     let asked: tokio::task::JoinSet<_> =
         others.map(|it| exchange::ask(*it, SERVICES_PORT)).collect();
-    let answers = asked.join_all().await.into_iter().flatten();
-    answers.chain([(own, report.borrow().clone())]).collect()
+    let responses = asked.join_all().await.into_iter().flatten();
+    responses.chain([(own, report.borrow().clone())]).collect()
 }

@@ -102,10 +102,10 @@ impl Writer {
         }];
         let mut attempts = JoinSet::new();
         for delay in delays.iter().copied().map(Duration::from_millis) {
-            let answer = attempt();
+            let response = attempt();
             attempts.spawn(async move {
                 sleep(delay).await;
-                timed(answer).await
+                timed(response).await
             });
         }
         let (took, result) = attempts.join_next().await.expect("there are attempts")?;
@@ -126,10 +126,10 @@ impl Writer {
             {
                 running.spawn(async move { (at, timed(write).await) });
             }
-            let Some(answer) = running.join_next().await else {
+            let Some(response) = running.join_next().await else {
                 return written;
             };
-            let (at, (took, result)) = answer.expect("a write does not panic");
+            let (at, (took, result)) = response.expect("a write does not panic");
             self.answered(took, &result);
             match result {
                 Ok(()) => written.finished.push(at),
@@ -162,8 +162,8 @@ pub(crate) async fn send(client: Client, sequence: PatchSequence) -> io::Result<
         let request = http::Request::patch(url)
             .header(http::header::CONTENT_TYPE, patch.content_type)
             .body(patch.body.to_string().into_bytes());
-        let answer = client.request_text(request.map_err(io::Error::other)?);
-        match timeout(REQUEST_LIMIT, answer).await? {
+        let response = client.request_text(request.map_err(io::Error::other)?);
+        match timeout(REQUEST_LIMIT, response).await? {
             Ok(_) => {}
             Err(kube::Error::Api(status)) if matches!(status.code, 404 | 409) => break,
             Err(error) => return Err(io::Error::other(error)),

@@ -110,8 +110,8 @@ async fn find_clusters(
             asked.spawn(async move { (retry::owners(&*adapter).await, name) });
         }
     }
-    while let Some(answer) = asked.join_next().await {
-        let (owners, name) = answer.expect("asking does not panic");
+    while let Some(response) = asked.join_next().await {
+        let (owners, name) = response.expect("asking does not panic");
         let owners = match owners {
             Ok(owners) => owners,
             Err(_) if force => continue,
@@ -135,8 +135,8 @@ async fn find_clusters(
             asked.spawn(async move { (hosts.cluster_identity(&machine).await, address) });
         }
     }
-    while let Some(answer) = asked.join_next().await {
-        if let (Ok(Some(uid)), address) = answer.expect("asking does not panic") {
+    while let Some(response) = asked.join_next().await {
+        if let (Ok(Some(uid)), address) = response.expect("asking does not panic") {
             found.insert(uid, format!("host {address}"));
         }
     }

@@ -88,11 +88,11 @@ pub async fn sampled(
     }
     let mut found = RttReplies::default();
     while let Some(done) = tasks.join_next().await {
-        let (index, answer) = done.expect("measuring does not panic");
+        let (index, response) = done.expect("measuring does not panic");
         let node = &nodes[index];
         node_done();
-        match answer {
-            Ok(answer) => found.take(samples, node, nodes, answer),
+        match response {
+            Ok(response) => found.take(samples, node, nodes, response),
             Err(fault) => found.failed.push((node.machine.clone(), fault.to_string())),
         }
     }
@@ -108,10 +108,10 @@ impl RttReplies {
         wanted: u32,
         from: &MeasuredNode,
         nodes: &[MeasuredNode],
-        mut answer: BTreeMap<Ipv4Addr, Vec<Span>>,
+        mut response: BTreeMap<Ipv4Addr, Vec<Span>>,
     ) {
         for to in nodes.iter().filter(|to| to.machine != from.machine) {
-            let samples = answer.remove(&to.address).unwrap_or_default();
+            let samples = response.remove(&to.address).unwrap_or_default();
             if samples.len() < wanted as usize {
                 let pair = (from.machine.clone(), to.machine.clone(), samples.len());
                 self.lost.push(pair);

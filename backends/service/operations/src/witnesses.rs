@@ -33,15 +33,15 @@ pub fn tell(
         return None;
     }
     let news = Arc::new((world.addresses(&store), avoided));
-    let answers = runtime::block_on(async {
+    let responses = runtime::block_on(async {
         let tasks = witnesses.into_iter().map(|machine| {
             let (hosts, news) = (Arc::clone(&world.hosts), Arc::clone(&news));
             async move { timeout(LIMIT, hosts.set_avoided(&machine, &news.0, &news.1)).await }
         });
         tasks.collect::<JoinSet<_>>().join_all().await
     });
-    let told = answers.iter().filter(|it| matches!(it, Ok(Ok(true))));
-    Some((told.count(), answers.len()))
+    let told = responses.iter().filter(|it| matches!(it, Ok(Ok(true))));
+    Some((told.count(), responses.len()))
 }
 
 /// The control plane nodes among the machines that exist, and the mesh addresses of those at avoided providers.

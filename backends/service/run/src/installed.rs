@@ -164,11 +164,11 @@ pub async fn check_standby(
 
 /// What keeps a standby from its work. A part of the providers and machines may be away.
 fn obstacle(seen: &Observation) -> Option<String> {
-    fn among<T>(answers: &BTreeMap<impl Display, Result<T, ApiError>>) -> Option<String> {
-        let mut errors = answers
+    fn among<T>(responses: &BTreeMap<impl Display, Result<T, ApiError>>) -> Option<String> {
+        let mut errors = responses
             .iter()
             .filter_map(|(of, it)| Some((of, it.as_ref().err()?)));
-        let are_most = errors.clone().count() > answers.len() / 2;
+        let are_most = errors.clone().count() > responses.len() / 2;
         let (of, error) = errors.find(|(_, it)| are_most || it.class == ErrorClass::Auth)?;
         Some(format!("the standby cannot reach {of}: {error}"))
     }

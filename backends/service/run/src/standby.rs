@@ -228,10 +228,10 @@ impl Standby<'_> {
         &mut self,
         question: impl FnOnce(&Path) -> T + Send + 'static,
     ) -> Result<T, ServiceEnd> {
-        let (place, (answer, answered)) = (self.place.clone(), oneshot::channel());
-        std::thread::spawn(move || drop(answer.send(question(&place))));
-        let answer = self.until(answered).await?;
-        Ok(answer.expect("opening a state does not panic"))
+        let (place, (response, answered)) = (self.place.clone(), oneshot::channel());
+        std::thread::spawn(move || drop(response.send(question(&place))));
+        let response = self.until(answered).await?;
+        Ok(response.expect("opening a state does not panic"))
     }
 
     /// Waits for work, and follows signals and the manifest meanwhile.

@@ -166,7 +166,7 @@ impl FakeAccount {
         &self,
         now: Time,
         interference: &RequestFaults,
-        mut answer: VendorResponse,
+        mut response: VendorResponse,
     ) -> VendorResponse {
         let throttled = interference.throttled;
         let bucket = &self.buckets[0];
@@ -179,7 +179,7 @@ impl FakeAccount {
             Some(_) => 0,
             None => bucket.left(now),
         };
-        answer.headers.extend([
+        response.headers.extend([
             ("ratelimit-limit", bucket.limit().burst.to_string()),
             ("ratelimit-remaining", left.to_string()),
             (
@@ -187,7 +187,7 @@ impl FakeAccount {
                 self.calendar.unix_seconds(reset).to_string(),
             ),
         ]);
-        answer
+        response
     }
 
     /// The gateway of public addresses: the first one of the range.

@@ -61,8 +61,8 @@ impl VendorTestAccount {
             Value::Null => Vec::new(),
             body => body.to_string().into_bytes(),
         };
-        let answer = self.raw(method, path, Some("token"), body);
-        (answer.status, answer.body.unwrap_or_default())
+        let response = self.raw(method, path, Some("token"), body);
+        (response.status, response.body.unwrap_or_default())
     }
 
     pub(crate) fn get(&mut self, path: &str) -> Value {
@@ -73,8 +73,8 @@ impl VendorTestAccount {
 
     /// Creates an object and returns the whole answer.
     pub(crate) fn make(&mut self, path: &str, body: &Value) -> Value {
-        let (status, answer) = self.ask("POST", path, body);
-        assert!((201..=202).contains(&status), "POST {path}: {answer}");
-        answer
+        let (status, response) = self.ask("POST", path, body);
+        assert!((201..=202).contains(&status), "POST {path}: {response}");
+        response
     }
 }

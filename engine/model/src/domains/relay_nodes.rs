@@ -25,12 +25,12 @@ pub fn mesh_relay_nodes(topology: &Topology) -> Vec<MeshRelayNode> {
     let table: PeerTable = nodes.iter().map(peer).collect();
     let index: BTreeMap<Ipv4Addr, usize> =
         nodes.iter().map(|it| it.mesh_address).zip(0..).collect();
-    let mut hubs = Vec::new();
+    let mut relay_nodes = Vec::new();
     for (at, node) in nodes.iter().enumerate().filter(|(_, it)| it.behind_nat) {
         for tunnel in tunnels(&node.id, &table) {
             let hub = index[&table[&tunnel.machine].address];
             let reached = tunnel.allowed.iter().map(|network| index[&network.addr()]);
-            hubs.extend(
+            relay_nodes.extend(
                 reached
                     .filter(|other| *other != hub)
                     .map(|other| MeshRelayNode {
@@ -40,7 +40,7 @@ pub fn mesh_relay_nodes(topology: &Topology) -> Vec<MeshRelayNode> {
             );
         }
     }
-    hubs
+    relay_nodes
 }
 
 /// The choice of hubs depends neither on keys nor on the values of addresses.

@@ -48,15 +48,15 @@ pub fn tunnels(me: &ResourceId, table: &PeerTable) -> Vec<MeshTunnel> {
         tunnels.insert(&peer.machine, tunnel);
     }
     // Peers of one underlay behind its NAT have the same hubs to choose from.
-    let mut hubs: BTreeMap<(&str, bool), Vec<&MeshPeer>> = BTreeMap::new();
+    let mut relay_nodes: BTreeMap<(&str, bool), Vec<&MeshPeer>> = BTreeMap::new();
     for peer in unreachable {
-        let able = hubs.entry((peer.underlay.as_str(), peer.dial_out));
+        let able = relay_nodes.entry((peer.underlay.as_str(), peer.dial_out));
         let able = able.or_insert_with(|| able_relay_nodes(own, peer, table));
-        let Some(hub) = relay_node_between(own, peer, able) else {
+        let Some(relay_node) = relay_node_between(own, peer, able) else {
             continue;
         };
         let tunnel = tunnels
-            .get_mut(&hub.machine)
+            .get_mut(&relay_node.machine)
             .expect("both peers have a tunnel to their hub");
         tunnel.allowed.extend(peer.networks());
     }

@@ -59,8 +59,9 @@ impl PlanCheck<'_> {
         let late = steps().find(|(other, step)| is_list(step) && !required.contains(other));
         let late = late.map(|(_, step)| step.resource.machine());
         let mut nodes = self.nodes.values().filter(|node| !node.control_plane);
-        let silent = nodes.find(|node| self.works(node) && !self.observed.answers(&node.machine));
-        let node = late.or_else(|| Some(silent?.machine.clone()))?;
+        let unreachable =
+            nodes.find(|node| self.works(node) && !self.observed.answers(&node.machine));
+        let node = late.or_else(|| Some(unreachable?.machine.clone()))?;
         Some(format!(
             "may leave the proxy of {node} without an API server"
         ))

@@ -189,15 +189,15 @@ impl DataGuard<'_> {
         let left: BTreeSet<_> = left
             .flat_map(|(_, volume)| describe_volume(volume))
             .collect();
-        let copies =
+        let data_guard =
             (!left.is_empty()).then(|| format!("replicas of {} have to move", list_names(&left)));
         let in_use = self.data.node(machine).and_then(|node| node.in_use.clone());
         // The storage never lets go of what it cannot move, such as an empty pool on a dead machine. The guard
         // decides about that.
         let may_let_go = stranded.is_empty() && self.service(machine) != Service::Down;
-        match (copies, in_use.filter(|_| may_let_go)) {
-            (Some(copies), Some(in_use)) => Some(format!("{copies}; {in_use}")),
-            (copies, in_use) => copies.or(in_use),
+        match (data_guard, in_use.filter(|_| may_let_go)) {
+            (Some(data_guard), Some(in_use)) => Some(format!("{data_guard}; {in_use}")),
+            (data_guard, in_use) => data_guard.or(in_use),
         }
     }
 }

@@ -50,11 +50,11 @@ mod tests {
 
     #[test]
     fn changed_fixed_settings_are_named_with_both_values() {
-        let living = manifest(&[("cp", "a", 1, &["control-plane"])]);
+        let running = manifest(&[("cp", "a", 1, &["control-plane"])]);
         let changed = |change: fn(&mut Manifest)| {
-            let mut wanted = Manifest::clone(&living);
+            let mut wanted = Manifest::clone(&running);
             change(&mut wanted);
-            let found = changed_fixed_settings(&living, &wanted);
+            let found = changed_fixed_settings(&running, &wanted);
             let texts = found.iter().map(ToString::to_string);
             texts.collect::<Vec<_>>().join("; ")
         };
@@ -87,14 +87,14 @@ mod tests {
     /// A cluster without a manifest of its own, as after an adoption or in a saved observation.
     #[test]
     fn plan_refuses_what_an_observed_cluster_keeps() {
-        let living = manifest(&[
+        let running = manifest(&[
             ("cp", "a", 1, &["control-plane"]),
             ("w", "a", 1, &["worker"]),
         ]);
-        let topology = Topology::resolve(&living, &TopologyInputs::default()).unwrap();
+        let topology = Topology::resolve(&running, &TopologyInputs::default()).unwrap();
         let observed = Observation::as_desired(&Desired::of(Arc::new(topology)));
         let refused = |change: fn(&mut Manifest)| {
-            let mut wanted = Manifest::clone(&living);
+            let mut wanted = Manifest::clone(&running);
             wanted.spec.node_pools[1].count = Some(2);
             change(&mut wanted);
             let preview = Preview::of(&Arc::new(wanted), &observed).unwrap();

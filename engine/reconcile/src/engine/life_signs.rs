@@ -45,8 +45,8 @@ impl Engine {
     fn suspects<'a>(&self, observed: &'a Observation) -> Vec<&'a ResourceId> {
         let running = observed.usable_machines();
         let running = running.filter(|it| it.state == MachineState::Running);
-        let silent = running.map(|it| &it.id).filter(|id| self.silent.has(id));
-        let mut suspects: Vec<_> = silent.collect();
+        let unreachable = running.map(|it| &it.id).filter(|id| self.silent.has(id));
+        let mut suspects: Vec<_> = unreachable.collect();
         if !suspects.is_empty() {
             let working = observed.working_machines();
             suspects.retain(|id| !working.contains(id));
@@ -72,7 +72,7 @@ impl Engine {
     pub(super) fn life_signs(
         &self,
         observed: &Observation,
-        answers: &[(&Step, CallResult)],
+        responses: &[(&Step, CallResult)],
     ) -> BTreeMap<ResourceId, LifeSign> {
         let mut signs = BTreeMap::new();
         let mut note = |machine: &ResourceId, sign: LifeSign| {
@@ -81,9 +81,9 @@ impl Engine {
             }
         };
         let (mut has_handshakes, mut failure) = (false, None);
-        for (step, answer) in answers {
+        for (step, response) in responses {
             let asked = step.resource.machine();
-            match answer {
+            match response {
                 Ok(Reply::Done) => note(&asked, LifeSign::HealthCheck),
                 Ok(Reply::Handshakes(ages)) => {
                     has_handshakes = true;

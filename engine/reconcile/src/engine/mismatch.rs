@@ -189,8 +189,8 @@ impl Engine {
     /// empty ones while ssh is broken.
     fn unknown_machine(&self, observed: &Observation) -> Option<StateMismatch> {
         let journal = &self.journal;
-        let mut silent = observed.machines.iter().filter(|(_, it)| it.is_err());
-        let (machine, _) = silent.find(|(id, _)| {
+        let mut unreachable = observed.machines.iter().filter(|(_, it)| it.is_err());
+        let (machine, _) = unreachable.find(|(id, _)| {
             !journal.attempted.contains(*id)
                 && !journal.incarnations.contains_key(*id)
                 && observed.listed().any(|(_, listed)| listed.id == **id)

@@ -227,20 +227,20 @@ impl Engine {
     fn collect_responses(&self, run: ObservationRun) -> Observation {
         let summary = run.executor.finished().expect("it has ended");
         let mut observed = run.observed;
-        let mut answers: BTreeMap<u32, Reply> = summary.replies.iter().cloned().collect();
+        let mut responses: BTreeMap<u32, Reply> = summary.replies.iter().cloned().collect();
         let failed = summary.failed.iter();
         let failed: BTreeMap<_, _> = failed
             .map(|(title, error)| (title.as_str(), error))
             .collect();
         let mut about_life = Vec::new();
         for (index, step) in run.plan.steps.iter().enumerate() {
-            let answer = answers.remove(&(index as u32)).ok_or_else(|| {
+            let response = responses.remove(&(index as u32)).ok_or_else(|| {
                 let error = failed.get(step.title().as_str()).copied().cloned();
                 error.unwrap_or_else(|| {
                     ApiError::new(ErrorClass::Retryable, "the request was not sent")
                 })
             });
-            match (&step.adapter, answer) {
+            match (&step.adapter, response) {
                 (AdapterId::Provider(name), Ok(Reply::List(list))) => {
                     observed.providers.insert(name.to_string(), Ok(list));
                 }
@@ -249,8 +249,8 @@ impl Engine {
                 }
                 (AdapterId::Cluster, Ok(Reply::Cluster(view))) => observed.cluster = Some(Ok(view)),
                 (AdapterId::Cluster, Err(error)) => observed.cluster = Some(Err(error)),
-                (AdapterId::Machines, answer) if step.verb == Verb::Read => {
-                    about_life.push((step, answer));
+                (AdapterId::Machines, response) if step.verb == Verb::Read => {
+                    about_life.push((step, response));
                 }
                 (AdapterId::Machines, Ok(Reply::Machine(view))) => {
                     observed.machines.insert(step.resource.clone(), Ok(view));

@@ -156,8 +156,8 @@ impl Engine {
     /// The machines of pools that have more than the manifest allows, at providers that give no list. Without them, a
     /// manifest that lacks a pool would pass unannounced during an outage, and standbys would take it as accepted.
     fn unlisted_surplus(&self, observed: &Observation) -> Vec<&ResourceId> {
-        let silent: BTreeSet<_> = observed.unreachable_providers().map(|it| it.0).collect();
-        if silent.is_empty() {
+        let unreachable: BTreeSet<_> = observed.unreachable_providers().map(|it| it.0).collect();
+        if unreachable.is_empty() {
             return Vec::new();
         }
         let (spec, journal) = (&self.task.manifest.spec, &self.journal);
@@ -173,7 +173,7 @@ impl Engine {
             pool.is_none_or(|pool| {
                 let most = pool.node_range().1;
                 let most = most + u64::from(surge.unwrap_or(0)) * u64::from(most > 0);
-                silent.contains(pool.provider.as_str()) && machines.len() as u64 > most
+                unreachable.contains(pool.provider.as_str()) && machines.len() as u64 > most
             })
         });
         pools.into_values().flatten().collect()

@@ -59,10 +59,10 @@ impl Engine {
         self.undone = plan
             .held
             .iter()
-            .map(|held| {
+            .map(|blocked| {
                 (
-                    held.resource.to_string(),
-                    ApiError::new(ErrorClass::Busy, &*held.reason),
+                    blocked.resource.to_string(),
+                    ApiError::new(ErrorClass::Busy, &*blocked.reason),
                 )
             })
             .collect();

@@ -59,7 +59,7 @@ impl UnreachableMachines {
         self.0.retain(|id, _| silent(id));
         let working = LazyCell::new(|| observed.working_machines());
         for id in prepared.iter().filter(|id| silent(id)) {
-            let silence = self
+            let unreachability = self
                 .0
                 .entry(id.clone())
                 .or_insert(Unreachability::begins(now));
@@ -67,11 +67,12 @@ impl UnreachableMachines {
             let is_alive = working.contains(id)
                 || observed.login_error(id).is_some()
                 || matches!(sign, Some(LifeSign::HealthCheck | LifeSign::Unknown(_)));
-            if std::mem::replace(&mut silence.was_alive, is_alive) || is_alive {
-                (silence.since, silence.restarted) = (now, false);
+            if std::mem::replace(&mut unreachability.was_alive, is_alive) || is_alive {
+                (unreachability.since, unreachability.restarted) = (now, false);
             } else if let Some(LifeSign::Handshake(age)) = sign {
                 let at = Time(now.0.saturating_sub(age.0));
-                (silence.since, silence.restarted) = (silence.since.max(at), false);
+                (unreachability.since, unreachability.restarted) =
+                    (unreachability.since.max(at), false);
             }
         }
     }
@@ -91,7 +92,7 @@ impl UnreachableMachines {
     ) {
         let boot = task.limits.boot;
         for step in &plan.steps {
-            let Some(silence) = self.0.get_mut(&step.resource) else {
+            let Some(unreachability) = self.0.get_mut(&step.resource) else {
                 continue;
             };
             let mut failed = summary.failed.iter();
@@ -99,24 +100,24 @@ impl UnreachableMachines {
             let error = error.map(|(_, error)| error);
             match (step.verb, error.map(|error| error.class)) {
                 (Verb::Start, Some(ErrorClass::Auth | ErrorClass::Invalid)) => {
-                    silence.refused_start = error.map(|error| (now, error.detail.clone()));
+                    unreachability.refused_start = error.map(|error| (now, error.detail.clone()));
                 }
                 (Verb::Start, None) => {
-                    *silence = Unreachability::begins(now);
-                    silence.boots_until = now + boot;
+                    *unreachability = Unreachability::begins(now);
+                    unreachability.boots_until = now + boot;
                 }
                 (Verb::Restart, None) => {
                     // Some vendors ask the system to shut down first, and reset it only minutes later.
-                    silence.boots_until = now + boot.max(Span(task.repair_timeout.0 / 2));
-                    silence.restarted = true;
+                    unreachability.boots_until = now + boot.max(Span(task.repair_timeout.0 / 2));
+                    unreachability.restarted = true;
                 }
                 // An account with the permissions of an earlier release still gets its machines replaced.
                 (Verb::Restart, Some(ErrorClass::Auth | ErrorClass::Invalid)) => {
-                    silence.restarted = true;
+                    unreachability.restarted = true;
                 }
                 // Its successor has the same name, and a patience of its own.
                 (Verb::Delete, None) if summary.complete() => {
-                    *silence = Unreachability::begins(now)
+                    *unreachability = Unreachability::begins(now)
                 }
                 _ => {}
             }
@@ -126,7 +127,8 @@ impl UnreachableMachines {
     /// Those that have been silent for the whole patience.
     pub(super) fn lost(&self, now: Time, repair_timeout: Span) -> BTreeSet<ResourceId> {
         let lost = self.0.iter();
-        let lost = lost.filter(|(_, silence)| now.since(silence.since) >= repair_timeout);
+        let lost =
+            lost.filter(|(_, unreachability)| now.since(unreachability.since) >= repair_timeout);
         lost.map(|(id, _)| id.clone()).collect()
     }
 
@@ -136,25 +138,25 @@ impl UnreachableMachines {
         now: Time,
         repair_timeout: Span,
     ) -> BTreeMap<ResourceId, Revival> {
-        let revival = |silence: &Unreachability| {
-            if now < silence.boots_until {
+        let revival = |unreachability: &Unreachability| {
+            if now < unreachability.boots_until {
                 Some(Revival::Booting)
-            } else if silence.restarted {
+            } else if unreachability.restarted {
                 Some(Revival::Failed)
             } else {
-                (now.since(silence.since).0 >= repair_timeout.0 / 2).then_some(Revival::Due)
+                (now.since(unreachability.since).0 >= repair_timeout.0 / 2).then_some(Revival::Due)
             }
         };
         let machines = self.0.iter();
         machines
-            .filter_map(|(id, silence)| Some((id.clone(), revival(silence)?)))
+            .filter_map(|(id, unreachability)| Some((id.clone(), revival(unreachability)?)))
             .collect()
     }
 
     /// Those that their provider has lately refused to start, with its reason.
     pub(super) fn refused_starts(&self, now: Time) -> BTreeMap<ResourceId, String> {
-        let refused = self.0.iter().filter_map(|(id, silence)| {
-            let (at, why) = silence.refused_start.as_ref()?;
+        let refused = self.0.iter().filter_map(|(id, unreachability)| {
+            let (at, why) = unreachability.refused_start.as_ref()?;
             (now.since(*at) < REFUSAL_LASTS).then(|| (id.clone(), why.clone()))
         });
         refused.collect()
@@ -163,7 +165,7 @@ impl UnreachableMachines {
     /// Whether a machine that was switched on may still be booting, so that waiting makes sense.
     pub(super) fn any_boots(&self, now: Time) -> bool {
         let mut machines = self.0.values();
-        machines.any(|silence| now < silence.boots_until && !silence.restarted)
+        machines.any(|unreachability| now < unreachability.boots_until && !unreachability.restarted)
     }
 }
 

@@ -28,8 +28,8 @@ impl Engine {
         let wanted = wanted.filter(|r| r.provider == provider && r.spec.kind().at_provider());
         let wanted: Vec<_> = wanted.cloned().collect();
         let known = |resource: &Arc<Resource>| self.journal.created.contains(&resource.id);
-        let silent = error.class == ErrorClass::Unknown;
-        let misconfigured = !silent && !wanted.is_empty() && !wanted.iter().any(known);
+        let unreachable = error.class == ErrorClass::Unknown;
+        let misconfigured = !unreachable && !wanted.is_empty() && !wanted.iter().any(known);
         misconfigured.then_some((error, wanted))
     }
 }
@@ -40,9 +40,9 @@ pub(super) fn block_unreachable_providers(plan: &mut Plan, observed: &Observatio
     if !plan.is_empty() || !plan.held.is_empty() {
         return;
     }
-    let silent = observed.unreachable_providers();
+    let unreachable = observed.unreachable_providers();
     plan.held
-        .extend(silent.map(|(name, error)| BlockedResource {
+        .extend(unreachable.map(|(name, error)| BlockedResource {
         resource: ResourceId::new(format!("provider.{name}")),
         reason: format!(
             "the provider's API is unreachable ({error}), so the state of its resources is unknown"

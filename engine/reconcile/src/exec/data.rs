@@ -75,10 +75,10 @@ impl Executor {
             return true;
         };
         let machine = planned.resource.machine();
-        let mut copies = DataGuard::of(view);
+        let mut data_guard = DataGuard::of(view);
         let away = self.disrupted.away_at(self.steps[step as usize].asked_at);
-        copies.distrust(away.filter(|other| **other != machine));
-        match copies.allow(&machine, effect.disruption, &self.plan.consent) {
+        data_guard.distrust(away.filter(|other| **other != machine));
+        match data_guard.allow(&machine, effect.disruption, &self.plan.consent) {
             Ok(accepted) => {
                 let harmed = &accepted.lost | &accepted.interrupted;
                 if !harmed.is_empty() && self.steps[step as usize].attempts == 0 {
@@ -169,8 +169,10 @@ impl Executor {
             0 => why,
             bytes => format!("{why}; {} left to copy", rounded(bytes)),
         };
-        let (machine, copies) = (self.planned(step).resource.machine(), DataGuard::of(view));
-        let mut replicas = copies.databases_on(&machine).flat_map(|it| &it.replicas);
+        let (machine, data_guard) = (self.planned(step).resource.machine(), DataGuard::of(view));
+        let mut replicas = data_guard
+            .databases_on(&machine)
+            .flat_map(|it| &it.replicas);
         let state = &mut self.steps[step as usize];
         let wait = state.data_wait.get_or_insert_default();
         wait.is_catching_up = replicas.any(|it| it.state == ReplicaState::CatchingUp);

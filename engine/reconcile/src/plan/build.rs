@@ -127,12 +127,12 @@ impl<'a> PlanBuilder<'a> {
             nodes.filter_map(|node| index.hosts.other_at(&node.id, node.existing.as_deref()?));
         let kubernetes = desired.topology.manifest.spec.kubernetes.as_ref();
         let version_refusal = kubernetes.zip(observed.cluster());
-        let copies = DataGuard::observed(observed);
+        let data_guard = DataGuard::observed(observed);
         let mut build = Self {
             desired,
             observed,
-            conditions: conditions(desired, observed, &index, copies.as_ref()),
-            data: DataPlan::new(copies),
+            conditions: conditions(desired, observed, &index, data_guard.as_ref()),
+            data: DataPlan::new(data_guard),
             turns: WorkerTurns::default(),
             taints: TaintPlan::default(),
             successors: BTreeMap::new(),
@@ -172,8 +172,8 @@ impl<'a> PlanBuilder<'a> {
             if let Some(node) = self.index.node(&drain.resource.machine()) {
                 drain.budgets.clone_from(&node.budgets);
                 // Such a drain follows a switchover.
-                let copies = self.data.copies.iter();
-                let mut replicas = copies.flat_map(|it| it.replicas_on(&node.machine));
+                let data_guard = self.data.copies.iter();
+                let mut replicas = data_guard.flat_map(|it| it.replicas_on(&node.machine));
                 if replicas.any(|it| it.state == ReplicaState::Primary) {
                     drain.budgets.retain(|it| it.cause != BudgetCause::Primary);
                 }

@@ -49,7 +49,7 @@ pub(super) fn conditions(
     desired: &Desired,
     observed: &Observation,
     index: &ObservationIndex<'_>,
-    copies: Option<&DataGuard<'_>>,
+    data_guard: Option<&DataGuard<'_>>,
 ) -> BTreeMap<ResourceId, MachineCondition> {
     let outages = CommonCauses::find(desired, observed, index);
     let nodes = desired.topology.nodes.iter();
@@ -65,14 +65,14 @@ pub(super) fn conditions(
             let reason = reason_to_keep_member(observed, &node.id)
                 .or_else(|| reason_to_keep_data(node, observed, index))
                 .map(str::to_owned)
-                .or_else(|| reason_to_keep_replicas(desired, node, observed, index, copies));
+                .or_else(|| reason_to_keep_replicas(desired, node, observed, index, data_guard));
             (
                 node.id.clone(),
                 reason.map_or(condition, MachineCondition::Held),
             )
         })
         .collect();
-    limit_repairs(desired, observed, index, copies, &mut conditions);
+    limit_repairs(desired, observed, index, data_guard, &mut conditions);
     conditions
 }
 

@@ -24,38 +24,40 @@ pub(super) fn predict(
     let removed: BTreeSet<ResourceId> = (plan.steps.iter().filter(|step| step.removes_machine()))
         .map(|step| step.resource.machine())
         .collect();
-    let mut copies = before.clone();
+    let mut data_guard = before.clone();
     for step in &mut plan.steps {
         let machine = step.resource.machine();
         if let Some(ended) = step.until.and_then(WaitCondition::ends) {
-            copies.disrupt(&machine, ended);
+            data_guard.disrupt(&machine, ended);
         }
         // A node may get a volume at any time.
         let may_have_data =
             index.node(&machine).is_some() || before.is_concerned(&machine, Disruption::Destroy);
         let disruption = disruption_of(step, removed.contains(&machine));
         if let Some(disruption) = disruption.filter(|d| may_have_data || *d == Disruption::Forget) {
-            let accepted = copies.allow(&machine, disruption, &plan.consent);
+            let accepted = data_guard.allow(&machine, disruption, &plan.consent);
             let mut accepted = accepted.unwrap_or_default();
             let takes_copies = step.removes_machine() || disruption == Disruption::Forget;
             if takes_copies {
-                copies.disrupt(&machine, disruption);
+                data_guard.disrupt(&machine, disruption);
             } else {
                 accepted.lost.clear();
             }
             if step.verb == Verb::Drain || step.resource.is_system() {
-                copies.disrupt(&machine, Disruption::Interrupt);
+                data_guard.disrupt(&machine, Disruption::Interrupt);
             }
             let has_volume_replicas = before.is_concerned(&machine, disruption);
             step.data = Some(Box::new(DataEffect {
                 disruption,
-                tolerance: has_volume_replicas.then(|| copies.tolerance()).flatten(),
+                tolerance: has_volume_replicas
+                    .then(|| data_guard.tolerance())
+                    .flatten(),
                 lost: accepted.lost.into_iter().collect(),
                 interrupted: accepted.interrupted.into_iter().collect(),
             }));
         }
         if step.ends_drain() {
-            copies.resume(&machine);
+            data_guard.resume(&machine);
         }
     }
 }

@@ -18,8 +18,8 @@ const WHY: &str = "the cluster is being destroyed";
 pub fn destroy(observed: &Observation, hosts: &BTreeSet<ResourceId>) -> Plan {
     let mut draft = PlanDraft::default();
     let mut before = BTreeMap::new();
-    for (provider, answer) in &observed.providers {
-        match answer {
+    for (provider, response) in &observed.providers {
+        match response {
             Ok(_) => remove_at_provider(&mut draft, observed, provider, &mut before),
             Err(error) => {
                 let id = ResourceId::new(format!("provider.{provider}"));
@@ -173,11 +173,11 @@ mod tests {
             ]
         );
         assert_eq!(plan.steps[4].after, [1, 3], "both are gone first");
-        let held: Vec<_> = plan
+        let blocked: Vec<_> = plan
             .held
             .iter()
-            .map(|held| held.resource.as_str())
+            .map(|blocked| blocked.resource.as_str())
             .collect();
-        assert_eq!(held, ["provider.b", "shop/own/3"]);
+        assert_eq!(blocked, ["provider.b", "shop/own/3"]);
     }
 }

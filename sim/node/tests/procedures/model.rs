@@ -159,8 +159,8 @@ impl Machine {
     pub(crate) fn carry_out(&mut self, step: &NodeStep) -> NodeResult<NodeResponse> {
         self.pass(Span::from_ms(100));
         self.cluster.note_step(step, &self.node);
-        if let Some(answer) = self.stand_in(step)? {
-            return Ok(answer);
+        if let Some(response) = self.stand_in(step)? {
+            return Ok(response);
         }
         let locks = matches!(step, NodeStep::Read { lock: Some(_), .. });
         self.node.begin(self.cluster.now, 0, locks, step.clone());
@@ -170,8 +170,8 @@ impl Machine {
             if let Some(change) = self.next_change(self.cluster.now) {
                 self.proceed(change.is_detached)?;
             }
-            if let Some((_, answer)) = self.node.advance(&mut self.cluster) {
-                return Ok(answer.expect("a real machine would refuse this step"));
+            if let Some((_, response)) = self.node.advance(&mut self.cluster) {
+                return Ok(response.expect("a real machine would refuse this step"));
             }
         }
     }
@@ -179,10 +179,10 @@ impl Machine {
 
 impl NodeDriver for &mut Machine {
     fn step<'a>(&'a mut self, _: &'static str, step: &'a NodeStep) -> Pending<'a, NodeResponse> {
-        let answer = self.carry_out(step);
+        let response = self.carry_out(step);
         let at = self.cluster.now;
         Box::pin(std::future::ready(
-            answer.map(|it| NodeResponse { at, ..it }),
+            response.map(|it| NodeResponse { at, ..it }),
         ))
     }
 }

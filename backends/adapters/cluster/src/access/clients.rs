@@ -65,11 +65,13 @@ impl<R: JobRunner> ClusterAccess<R> {
             async move {
                 let asked = format!("{} {}", request.method(), request.uri().path());
                 let begun = Instant::now();
-                let answer = client.request(request).await;
-                let status = answer.as_ref().map_or(0, |answer| answer.status().as_u16());
+                let response = client.request(request).await;
+                let status = response
+                    .as_ref()
+                    .map_or(0, |response| response.status().as_u16());
                 let ms = begun.elapsed().as_millis() as u64;
                 tracing::debug!(%machine, request = asked, status, ms, "Kubernetes API");
-                answer
+                response
             }
         });
         let service = tower::ServiceBuilder::new()

@@ -32,16 +32,16 @@ pub(crate) async fn first_good<'a, T>(
             None => Duration::MAX,
         };
         let waited = tokio::time::timeout(head_start, async {
-            while let Some(answer) = running.next().await {
-                if good(&answer) {
-                    return Some(answer);
+            while let Some(response) = running.next().await {
+                if good(&response) {
+                    return Some(response);
                 }
-                bad.push(answer);
+                bad.push(response);
             }
             None
         });
         match waited.await {
-            Ok(Some(answer)) => return Ok(answer),
+            Ok(Some(response)) => return Ok(response),
             Ok(None) if last => return Err(bad),
             Ok(None) | Err(_) => {}
         }

@@ -50,12 +50,12 @@ impl<R: JobRunner> ClusterAccess<R> {
             let message = "no control plane node has a known address yet";
             return Err(ApiError::new(ErrorClass::Retryable, message));
         }
-        let asked = first_good(groups, |answer| {
-            answer.as_ref().is_ok_and(|route| route.api)
+        let asked = first_good(groups, |response| {
+            response.as_ref().is_ok_and(|route| route.api)
         });
-        let answers = match tokio::time::timeout(SEARCH_TIMEOUT, asked).await {
+        let responses = match tokio::time::timeout(SEARCH_TIMEOUT, asked).await {
             Ok(Ok(route)) => vec![route],
-            Ok(Err(answers)) => answers,
+            Ok(Err(responses)) => responses,
             Err(_) => {
                 let message = format!(
                     "no control plane node responded within {} s",
@@ -65,8 +65,8 @@ impl<R: JobRunner> ClusterAccess<R> {
             }
         };
         let mut errors = Vec::new();
-        for answer in answers {
-            match answer {
+        for response in responses {
+            match response {
                 Ok(route) => {
                     let mut kept = self.lock_cache();
                     kept.last = Some(route.machine.clone());
@@ -158,7 +158,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             Ok(route)
         };
         match tokio::time::timeout(MACHINE_TIMEOUT, asked).await {
-            Ok(answer) => answer,
+            Ok(response) => response,
             Err(_) => {
                 let message = format!(
                     "{machine}: no response within {} s",

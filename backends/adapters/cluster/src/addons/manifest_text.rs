@@ -42,10 +42,10 @@ pub(super) async fn fetch(url: &str, instead: &str) -> Result<String, ApiError> 
 
 /// The answer to a request, up to the first part beyond [`MAX_BYTES`].
 async fn download(client: &reqwest::Client, url: &str) -> Result<Vec<u8>, reqwest::Error> {
-    let mut answer = client.get(url).send().await?.error_for_status()?;
+    let mut response = client.get(url).send().await?.error_for_status()?;
     let mut bytes = Vec::new();
     while bytes.len() <= MAX_BYTES
-        && let Some(part) = answer.chunk().await?
+        && let Some(part) = response.chunk().await?
     {
         bytes.extend_from_slice(&part);
     }

@@ -76,8 +76,8 @@ async fn drain(client: &Client, name: &str, taints: Option<&[Taint]>) -> CallRes
         staying = addons::one_by_one(staying, &system);
     }
     let asked = staying.into_iter().take(PARALLEL_EVICTIONS);
-    let answers = join_all(asked.map(|pod| evict(client, pod, &version, silent))).await;
-    let mut errors: Vec<_> = answers.into_iter().filter_map(Result::err).collect();
+    let responses = join_all(asked.map(|pod| evict(client, pod, &version, silent))).await;
+    let mut errors: Vec<_> = responses.into_iter().filter_map(Result::err).collect();
     // An error that affects all evictions matters more than a budget that blocks one.
     if let Some(at) = errors
         .iter()
@@ -137,14 +137,14 @@ pub(super) async fn evict(
         .map_err(|error| {
             ApiError::new(ErrorClass::Invalid, format!("{namespace}/{name}: {error}"))
         })?;
-    let answer = with_timeout(REQUEST_TIMEOUT, true, async {
+    let response = with_timeout(REQUEST_TIMEOUT, true, async {
         match client.request_text(request).await {
             Err(kube::Error::Api(status)) => Ok(Some(status)),
             Err(error) => Err(error),
             Ok(_) => Ok(None),
         }
     });
-    let Some(status) = answer.await? else {
+    let Some(status) = response.await? else {
         return Ok(());
     };
     let causes = status.details.iter().flat_map(|details| &details.causes);

@@ -14,7 +14,7 @@ pub(crate) async fn with_timeout<T>(
     asked: impl Future<Output = kube::Result<T>>,
 ) -> Result<T, ApiError> {
     match tokio::time::timeout(limit, asked).await {
-        Ok(answer) => answer.map_err(|error| api_error(&error, mutates)),
+        Ok(response) => response.map_err(|error| api_error(&error, mutates)),
         Err(_) => {
             let class = if mutates {
                 ErrorClass::Unknown

@@ -87,7 +87,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         );
         let nodes = nodes?;
         let view = view(self.cluster(), &nodes, &pods, &budgets?);
-        let data = data?.map(|answers| self.data_view(&answers, &nodes, &pods, addresses));
+        let data = data?.map(|responses| self.data_view(&responses, &nodes, &pods, addresses));
         // Repairs go on without the autoscaler.
         let placed = related.and_then(|objects| {
             let placed = pods_view(self.cluster(), &nodes, &pods, objects);

@@ -31,12 +31,12 @@ impl<R: JobRunner> ClusterAccess<R> {
     /// whose network plugin is not installed yet, because that may be a later step.
     ///
     /// # Errors
-    /// `Busy`: it cannot after `patience`. Others as for the API.
+    /// `Busy`: it cannot after `timeout`. Others as for the API.
     pub(crate) async fn await_takes_pods(
         &self,
         addresses: &PublicAddresses,
         machine: &ResourceId,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<(), ApiError> {
         let client = self.api(addresses).await?;
         if let Some(kubernetes) = &self.manifest.spec.kubernetes
@@ -46,7 +46,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         }
         let nodes: Api<Node> = Api::all(client);
         let name = node_name(machine);
-        let end = Instant::now() + patience;
+        let end = Instant::now() + timeout;
         loop {
             let node = with_timeout(REQUEST_TIMEOUT, false, nodes.get_opt(&name)).await?;
             let Some(reason) = obstacle(node.as_ref()) else {
@@ -95,8 +95,8 @@ mod tests {
         let addresses = [(control_plane(1), Ipv4Addr::new(192, 0, 2, 1))];
         let (worker, path) = (ResourceId::new("shop/w/1"), "/api/v1/nodes/shop-w-1");
         let wait = |seconds| {
-            let patience = Duration::from_secs(seconds);
-            access.await_takes_pods(&addresses, &worker, patience)
+            let timeout = Duration::from_secs(seconds);
+            access.await_takes_pods(&addresses, &worker, timeout)
         };
         api.node("shop-w-1", "10.88.0.4", json!({}));
         let set = |ready: &str, taint: &str| {

@@ -159,8 +159,8 @@ impl<R: JobRunner> ClusterAccess<R> {
             // The limit includes the time to open a tunnel.
             Some(async move { tokio::time::timeout(STATUS_TIMEOUT, ask).await.ok()? })
         });
-        let answers = join_all(asked).await;
-        let mut statuses: BTreeMap<_, _> = answers.into_iter().flatten().collect();
+        let responses = join_all(asked).await;
+        let mut statuses: BTreeMap<_, _> = responses.into_iter().flatten().collect();
         // Another member may have this address by now.
         statuses.retain(|id, status| status.header.member_id == *id);
         statuses.insert(local, status);

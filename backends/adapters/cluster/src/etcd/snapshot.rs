@@ -141,12 +141,12 @@ async fn take_snapshot(
         .join(snapshot_name(cluster, Timestamp::now(), revision));
     let mut file = PartialFile::new(&path).map_err(|error| write_error(&path, &error))?;
     let body = json!({});
-    let answer = gateway.open("maintenance/snapshot", &body, SNAPSHOT_TIMEOUT);
-    let answer = unless_silent(answer).await?;
-    let mut answer = answer.map_err(|e| e.api_error(false))?;
+    let response = gateway.open("maintenance/snapshot", &body, SNAPSHOT_TIMEOUT);
+    let response = unless_silent(response).await?;
+    let mut response = response.map_err(|e| e.api_error(false))?;
     let mut stream = SnapshotStream::default();
     loop {
-        let chunk = unless_silent(answer.chunk()).await?;
+        let chunk = unless_silent(response.chunk()).await?;
         let chunk = chunk.map_err(|error| gateway.transport_error(&error).api_error(false))?;
         let Some(chunk) = chunk else { break };
         let pieces = stream.push(&chunk).map_err(|e| e.api_error(false))?;

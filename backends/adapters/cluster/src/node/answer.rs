@@ -8,16 +8,16 @@ use quorate_node::{NodeFiles, NodeResponse, NodeStep};
 pub(super) fn read(step: &NodeStep, printed: &str) -> Option<NodeResponse> {
     let (output, end) = printed.rsplit_once('\n')?;
     let (code, errors) = end.split_once(' ')?;
-    let mut answer = NodeResponse {
+    let mut response = NodeResponse {
         has_failed: code.parse::<u8>().ok()? != 0,
         errors: decoded(errors)?,
         ..NodeResponse::default()
     };
     match step {
-        NodeStep::Read { .. } => answer.files = files(output)?,
-        _ => output.clone_into(&mut answer.output),
+        NodeStep::Read { .. } => response.files = files(output)?,
+        _ => output.clone_into(&mut response.output),
     }
-    Some(answer)
+    Some(response)
 }
 
 fn decoded(text: &str) -> Option<String> {

@@ -137,7 +137,7 @@ async fn read_state(requests: &ApiRequests, rook: &Rook) -> Result<CephState, Ap
     let map: OsdMap = answers[0].parse()?;
     let (tree, quorum) = (answers[1].parse()?, answers[2].parse()?);
     let listed: Option<PgList> = match answers.get(3) {
-        Some(answer) => Some(answer.parse()?),
+        Some(response) => Some(response.parse()?),
         None if map.osds.iter().all(|osd| osd.up_from == 0) => None,
         None => Some(ceph.ask(&[Question::placement_groups()]).await?[0].parse()?),
     };

@@ -77,7 +77,7 @@ impl<'a> Places<'a> {
             let known = best.entry(machine).or_insert(state);
             *known = state.min(*known);
         }
-        let copy = |(machine, state)| VolumeReplicaView { machine, state };
-        best.into_iter().map(copy).collect()
+        let replica = |(machine, state)| VolumeReplicaView { machine, state };
+        best.into_iter().map(replica).collect()
     }
 }

@@ -135,8 +135,8 @@ impl ApiRequests {
     ) -> Result<String, ApiError> {
         let request =
             request.map_err(|error| ApiError::new(ErrorClass::Invalid, error.to_string()))?;
-        let answer = with_timeout(self.time_left(), mutates, self.client.request_text(request));
-        answer.await.map_err(|error| {
+        let response = with_timeout(self.time_left(), mutates, self.client.request_text(request));
+        response.await.map_err(|error| {
             // Longhorn's webhook refuses with various codes what its controllers have not prepared yet.
             match error.detail.contains("admission webhook") {
                 true => ApiError::new(ErrorClass::Busy, error.detail),
@@ -146,9 +146,9 @@ impl ApiRequests {
     }
 }
 
-fn unless_missing<T>(answer: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
-    match answer {
+fn unless_missing<T>(response: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
+    match response {
         Err(error) if error.class == ErrorClass::NotFound => Ok(None),
-        answer => answer.map(Some),
+        response => response.map(Some),
     }
 }

@@ -142,9 +142,9 @@ fn node_path(number: u32) -> String {
 
 /// The copies of a volume, as `1:Good 2:Unknown`.
 fn copies(volume: &VolumeView) -> String {
-    let copies = volume.copies.iter().map(|copy| {
-        let machine = copy.machine.as_str().trim_start_matches("shop/w/");
-        format!("{machine}:{:?}", copy.state)
+    let copies = volume.copies.iter().map(|replica| {
+        let machine = replica.machine.as_str().trim_start_matches("shop/w/");
+        format!("{machine}:{:?}", replica.state)
     });
     copies.collect::<Vec<_>>().join(" ")
 }

@@ -89,19 +89,19 @@ struct Asker<'a> {
 
 impl Asker<'_> {
     async fn open(&self, url: &str) -> Result<reqwest::Response, Failure> {
-        let answer = self.client.get(url).send().await;
-        let answer = answer.map_err(|error| cause(&error.without_url()))?;
-        match answer.status() {
+        let response = self.client.get(url).send().await;
+        let response = response.map_err(|error| cause(&error.without_url()))?;
+        match response.status() {
             StatusCode::NOT_FOUND => Err(Failure::NotFound),
             StatusCode::FORBIDDEN => Err(Failure::Forbidden),
-            status if status.is_success() => Ok(answer),
+            status if status.is_success() => Ok(response),
             status => Err(Failure::Other(format!("it returned the status {status}"))),
         }
     }
 
     async fn text(&self, url: &str) -> Result<String, Failure> {
-        let (mut answer, mut bytes) = (self.open(url).await?, Vec::new());
-        while let Some(part) = answer.chunk().await.map_err(|error| cause(&error))? {
+        let (mut response, mut bytes) = (self.open(url).await?, Vec::new());
+        while let Some(part) = response.chunk().await.map_err(|error| cause(&error))? {
             bytes.extend_from_slice(&part);
             if bytes.len() > MAX_BYTES {
                 return Err(Failure::Other("its response is too long".to_owned()));

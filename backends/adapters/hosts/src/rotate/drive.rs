@@ -78,8 +78,8 @@ impl<R: JobRunner> MachineAdapter<R> {
             assert!(!steps.is_empty(), "a running rotation has a next step");
             let mut next = Vec::new();
             let new = rotation.new_key();
-            for (step, answer) in self.run_steps(&around, new, steps).await {
-                next.extend(rotation.handle_answer(&step, answer));
+            for (step, response) in self.run_steps(&around, new, steps).await {
+                next.extend(rotation.handle_answer(&step, response));
             }
             steps = next;
         }
@@ -96,16 +96,16 @@ impl<R: JobRunner> MachineAdapter<R> {
             .iter()
             .map(|step| Box::pin(self.run_step(around, new, step)))
             .collect();
-        let mut answers: Vec<Option<Result<RotationAnswer, ApiError>>> = vec![None; steps.len()];
+        let mut responses: Vec<Option<Result<RotationAnswer, ApiError>>> = vec![None; steps.len()];
         std::future::poll_fn(|waker| {
-            for (job, answer) in running.iter_mut().zip(&mut answers) {
-                if answer.is_none()
+            for (job, response) in running.iter_mut().zip(&mut responses) {
+                if response.is_none()
                     && let std::task::Poll::Ready(ready) = job.as_mut().poll(waker)
                 {
-                    *answer = Some(ready);
+                    *response = Some(ready);
                 }
             }
-            if answers.iter().all(Option::is_some) {
+            if responses.iter().all(Option::is_some) {
                 std::task::Poll::Ready(())
             } else {
                 std::task::Poll::Pending
@@ -113,10 +113,10 @@ impl<R: JobRunner> MachineAdapter<R> {
         })
         .await;
         drop(running);
-        let answers = answers
+        let responses = responses
             .into_iter()
-            .map(|answer| answer.expect("all are ready"));
-        steps.into_iter().zip(answers).collect()
+            .map(|response| response.expect("all are ready"));
+        steps.into_iter().zip(responses).collect()
     }
 
     async fn run_step(

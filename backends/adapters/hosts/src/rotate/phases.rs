@@ -8,8 +8,8 @@ use quorate_model::call::{ApiError, ErrorClass};
 use std::time::Duration;
 
 impl Rotation {
-    pub(super) fn made(&mut self, answer: Result<RotationAnswer, ApiError>) -> Vec<RotationStep> {
-        match answer {
+    pub(super) fn made(&mut self, response: Result<RotationAnswer, ApiError>) -> Vec<RotationStep> {
+        match response {
             Ok(RotationAnswer::Key(key)) => {
                 assert_ne!(key, self.old, "the new key differs from the old one");
                 self.new = Some(key);
@@ -29,9 +29,9 @@ impl Rotation {
     pub(super) fn announced(
         &mut self,
         step: &RotationStep,
-        answer: Result<RotationAnswer, ApiError>,
+        response: Result<RotationAnswer, ApiError>,
     ) -> Vec<RotationStep> {
-        if let Err(error) = answer {
+        if let Err(error) = response {
             self.announced.remove(&step.machine);
             self.outdated.insert(step.machine.clone(), error);
         }
@@ -55,9 +55,9 @@ impl Rotation {
 
     pub(super) fn switched(
         &mut self,
-        answer: Result<RotationAnswer, ApiError>,
+        response: Result<RotationAnswer, ApiError>,
     ) -> Vec<RotationStep> {
-        match answer {
+        match response {
             Ok(_) => self.move_on(),
             Err(why) if why.class == ErrorClass::Unknown => {
                 self.query_key(KeyChange::Switch, 1, why, Duration::ZERO)
@@ -85,9 +85,9 @@ impl Rotation {
         change: KeyChange,
         asked: u32,
         why: ApiError,
-        answer: Result<RotationAnswer, ApiError>,
+        response: Result<RotationAnswer, ApiError>,
     ) -> Vec<RotationStep> {
-        let has_new_key = answer.map(|key| Some(key) == self.new.map(RotationAnswer::Key));
+        let has_new_key = response.map(|key| Some(key) == self.new.map(RotationAnswer::Key));
         match (has_new_key, change) {
             (Ok(true), KeyChange::Switch) => self.move_on(),
             (Ok(true), KeyChange::Confirm) => self.drop_old(),
@@ -116,8 +116,11 @@ impl Rotation {
         self.peer_steps(RotationAction::MoveAddresses, Duration::ZERO)
     }
 
-    pub(super) fn moved(&mut self, answer: Result<RotationAnswer, ApiError>) -> Vec<RotationStep> {
-        if let Err(error) = answer {
+    pub(super) fn moved(
+        &mut self,
+        response: Result<RotationAnswer, ApiError>,
+    ) -> Vec<RotationStep> {
+        if let Err(error) = response {
             self.error.get_or_insert(error);
         }
         if !self.open.is_empty() {
@@ -136,11 +139,11 @@ impl Rotation {
         &mut self,
         step: &RotationStep,
         asked: u32,
-        answer: Result<RotationAnswer, ApiError>,
+        response: Result<RotationAnswer, ApiError>,
     ) -> Vec<RotationStep> {
-        if answer != Ok(RotationAnswer::Handshake(true)) {
+        if response != Ok(RotationAnswer::Handshake(true)) {
             let message = format!("{}: no handshake with the new key", step.machine);
-            let why = answer
+            let why = response
                 .err()
                 .unwrap_or_else(|| ApiError::new(ErrorClass::Retryable, message));
             self.error.get_or_insert(why);
@@ -165,9 +168,9 @@ impl Rotation {
 
     pub(super) fn confirmed(
         &mut self,
-        answer: Result<RotationAnswer, ApiError>,
+        response: Result<RotationAnswer, ApiError>,
     ) -> Vec<RotationStep> {
-        match answer {
+        match response {
             Ok(_) => self.drop_old(),
             Err(why) => {
                 // The node has confirmed, or the dead man's switch restores the old key: ask after
@@ -188,9 +191,9 @@ impl Rotation {
     pub(super) fn dropped(
         &mut self,
         step: &RotationStep,
-        answer: Result<RotationAnswer, ApiError>,
+        response: Result<RotationAnswer, ApiError>,
     ) -> Vec<RotationStep> {
-        if let Err(error) = answer {
+        if let Err(error) = response {
             self.outdated.insert(step.machine.clone(), error);
         }
         if self.open.is_empty() {

@@ -142,7 +142,7 @@ impl SshConnection {
             .session
             .request_port_forward(local, socket, SocketAddr::from(to));
         match tokio::time::timeout(GRACE, asked).await {
-            Ok(answer) => Ok(answer?),
+            Ok(response) => Ok(response?),
             Err(_) => Err(ForwardError::NoAnswer),
         }
     }

@@ -194,8 +194,8 @@ impl AwsApi {
             let parameters = Parameters::from_json(&body["parameters"]).with("ClientToken", &token);
             let sent = self.clients.change(region, "RunInstances", &parameters);
             let instance = match sent.await {
-                Ok(answer) => {
-                    let made = typed(&answer).and_then(|it| instance_of(region, it));
+                Ok(response) => {
+                    let made = typed(&response).and_then(|it| instance_of(region, it));
                     let made = made.map_err(FieldError::after_change)?;
                     self.memory.created(&Self::MACHINES, &made);
                     Some(made)
@@ -262,11 +262,11 @@ impl AwsApi {
             .with("GroupName", name)
             .with("Strategy", "spread")
             .tagged("placement-group", name, &labels);
-        let answer = self
+        let response = self
             .clients
             .change(region, "CreatePlacementGroup", &new)
             .await?;
-        let group = created(&GROUPS, region, &answer, "placementGroup")?;
+        let group = created(&GROUPS, region, &response, "placementGroup")?;
         let group = super::network::with_tags(group, name, &labels);
         Ok(json!({ (GROUPS.one): shown(&GROUPS, region, group)? }))
     }

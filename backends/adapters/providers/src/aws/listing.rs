@@ -80,10 +80,10 @@ pub(super) fn shown(
 pub(super) fn created(
     of: &ApiCollection,
     region: &str,
-    answer: &Value,
+    response: &Value,
     field: &str,
 ) -> Result<Value, ApiError> {
-    let object = typed_field(answer, field).and_then(|object| shown(of, region, object));
+    let object = typed_field(response, field).and_then(|object| shown(of, region, object));
     object.map_err(FieldError::after_change)
 }
 
@@ -178,11 +178,11 @@ impl AwsApi {
             each.push(self.list_in_time(region, of, query));
         }
         let mut all = Vec::new();
-        for (region, answer) in places.iter().zip(join_all(each).await) {
+        for (region, response) in places.iter().zip(join_all(each).await) {
             let is_unused = unused.contains_key(*region);
-            let mut found = match answer {
+            let mut found = match response {
                 Err(error) if self.can_lack(region, is_unused, query, &error) => Vec::new(),
-                answer => answer?,
+                response => response?,
             };
             self.memory.complete(region, of, &mut found);
             if all_of_ours {

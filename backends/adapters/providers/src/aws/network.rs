@@ -128,8 +128,8 @@ impl AwsApi {
                     &order.name,
                     &order.first_labels(),
                 );
-                let answer = self.clients.change(region, "CreateVpc", &parameters);
-                let vpc = created(of, region, &answer.await?, "vpc")?;
+                let response = self.clients.change(region, "CreateVpc", &parameters);
+                let vpc = created(of, region, &response.await?, "vpc")?;
                 self.memory.created(of, &vpc);
                 vpc
             }
@@ -200,8 +200,8 @@ impl AwsApi {
                 let mut labels = order.labels.clone();
                 labels.insert(FINGERPRINT.to_owned(), format!("{:016x}", 0));
                 let tags = Parameters::default().tagged("internet-gateway", &order.name, &labels);
-                let answer = self.clients.change(region, "CreateInternetGateway", &tags);
-                created(&GATEWAYS, region, &answer.await?, "internetGateway")?
+                let response = self.clients.change(region, "CreateInternetGateway", &tags);
+                created(&GATEWAYS, region, &response.await?, "internetGateway")?
             }
         };
         let gateway: Gateway = typed(&gateway)?;

@@ -182,12 +182,12 @@ impl AwsClients {
                 Some(token) => parameters.clone().with("NextToken", token),
                 None => parameters.clone(),
             };
-            let answer = self.send(region, action, &page, false).await?;
+            let response = self.send(region, action, &page, false).await?;
             // An empty list is null.
             let items: Option<Vec<T>> =
-                typed_field(&answer, field).map_err(|error| error.of(action))?;
+                typed_field(&response, field).map_err(|error| error.of(action))?;
             all.extend(items.into_iter().flatten());
-            next = answer["nextToken"].as_str().map(str::to_owned);
+            next = response["nextToken"].as_str().map(str::to_owned);
             if next.is_none() {
                 return Ok(all);
             }
@@ -207,8 +207,8 @@ impl AwsClients {
             action: Some(action),
             ..HttpRequest::change(Method::POST, "/")
         };
-        let answer = self.client("sts", region)?.send(request).await?.body;
-        let identity = &answer["GetCallerIdentityResult"];
+        let response = self.client("sts", region)?.send(request).await?.body;
+        let identity = &response["GetCallerIdentityResult"];
         Ok(typed_field(identity, "Account").map_err(|error| error.of(action))?)
     }
 
@@ -229,12 +229,12 @@ impl AwsClients {
             action: Some("GetParameter"),
             ..HttpRequest::change(Method::POST, "/")
         };
-        let answer = self.client("ssm", region)?.send(request).await;
-        let answer = unless_missing(answer)?;
-        let Some(answer) = answer else {
+        let response = self.client("ssm", region)?.send(request).await;
+        let response = unless_missing(response)?;
+        let Some(response) = response else {
             return Ok(None);
         };
-        let parameter: PublicParameter = typed_field(&answer.body, "Parameter")?;
+        let parameter: PublicParameter = typed_field(&response.body, "Parameter")?;
         Ok(Some(parameter.value))
     }
 }

@@ -97,11 +97,11 @@ impl AwsApi {
             .with("CidrBlock", part)
             .with("AvailabilityZone", zone)
             .tagged("subnet", name, labels);
-        let answer = self
+        let response = self
             .clients
             .change(region, "CreateSubnet", &parameters)
             .await?;
-        typed_field(&answer, "subnet").map_err(FieldError::after_change)
+        typed_field(&response, "subnet").map_err(FieldError::after_change)
     }
 
     /// The subnet for a machine: in its zone, with the most free addresses. `offered` are the zones that

@@ -89,7 +89,7 @@ async fn check_sight(cloud: &AzureAdapter, group: &CloudObject) -> Result<(), Ap
     let path = format!("{}/providers/Microsoft.Authorization/permissions", group.id);
     let roles: Vec<Permission> = match arm::list(cloud.api(), &path, &[]).await {
         Err(error) if error.class == ErrorClass::Auth => Vec::new(),
-        answer => answer?,
+        response => response?,
     };
     if roles.iter().any(Permission::reads_everything) {
         return Ok(());

@@ -24,9 +24,9 @@ impl<V: VendorApi> CloudAdapter<V> {
         let creation = resource.spec.creation();
         let has_zones = creation.is_some_and(|it| !it.zones.is_empty());
         if (!V::UNIQUE_NAMES || has_zones)
-            && let Some(answer) = self.existing(call, kind).await?
+            && let Some(response) = self.existing(call, kind).await?
         {
-            return Ok(answer);
+            return Ok(response);
         }
         let (name, label_map) = (
             labels::object_name(&resource.id),
@@ -103,8 +103,8 @@ impl<V: VendorApi> CloudAdapter<V> {
     /// call is the answer.
     async fn create_once(&self, call: &Call, kind: Kind, body: &Value) -> CallResult {
         let of = collection_of::<V>(kind);
-        let answer = match V::create_object(self, &of, body).await {
-            Ok(answer) => answer,
+        let response = match V::create_object(self, &of, body).await {
+            Ok(response) => response,
             Err(error) if error.class == ErrorClass::Exists => {
                 let found = self.find(kind, &call.target).await?;
                 let ours = found.filter(|object| {
@@ -118,9 +118,9 @@ impl<V: VendorApi> CloudAdapter<V> {
             }
             Err(error) => return Err(error),
         };
-        self.check_actions(&answer)?;
+        self.check_actions(&response)?;
         // The resource was created, but the answer is unreadable: only a new read shows the result.
-        let object = created_object::<V>(&of, &answer)?;
+        let object = created_object::<V>(&of, &response)?;
         if self.our_labels(&object).is_none() {
             return Err(FieldError::missing("labels")
                 .of(&object.name)
@@ -222,9 +222,9 @@ impl<V: VendorApi> CloudAdapter<V> {
 /// The new object in a creation's answer.
 pub(super) fn created_object<V: VendorApi>(
     of: &ApiCollection,
-    answer: &Value,
+    response: &Value,
 ) -> Result<CloudObject, ApiError> {
-    let object = typed_field(answer, of.one).and_then(CloudObject::parse::<V>);
+    let object = typed_field(response, of.one).and_then(CloudObject::parse::<V>);
     object.map_err(|error| error.of(&format!("POST {}", of.path)).after_change())
 }
 

@@ -54,7 +54,7 @@ impl<V: VendorApi> CloudAdapter<V> {
     /// Deletes one object by the vendor's id. A missing object counts as deleted.
     async fn remove(&self, of: &ApiCollection, object: &CloudObject) -> Result<(), ApiError> {
         match unless_missing(V::delete_object(self, of, object).await)? {
-            Some(answer) => self.check_actions(&answer),
+            Some(response) => self.check_actions(&response),
             None => Ok(()),
         }
     }

@@ -140,8 +140,8 @@ impl<V: VendorApi> CloudAdapter<V> {
         of: &ApiCollection,
         body: &Value,
     ) -> Result<CloudObject, ApiError> {
-        let answer = V::create_object(self, of, body).await?;
-        created_object::<V>(of, &answer)
+        let response = V::create_object(self, of, body).await?;
+        created_object::<V>(of, &response)
     }
 }
 

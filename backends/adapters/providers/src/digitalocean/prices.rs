@@ -18,11 +18,11 @@ pub(crate) async fn list_prices(
     question: &PriceQuestion,
 ) -> Result<ListedPrices, PreflightProblem> {
     let cloud = DigitalOceanAdapter::new(instance.clone(), endpoint)?;
-    let answer = cloud
+    let response = cloud
         .api()
         .list(TYPES.path, &[("per_page", "200")], "sizes")
         .await;
-    let sizes: Vec<Size> = answer.map_err(failed(instance, DIALECT.token_fix))?;
+    let sizes: Vec<Size> = response.map_err(failed(instance, DIALECT.token_fix))?;
     let mut listed = ListedPrices {
         machines_per: "month",
         ..ListedPrices::of("DigitalOcean API")

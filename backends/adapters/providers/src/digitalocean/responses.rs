@@ -106,7 +106,7 @@ pub(super) async fn limit_problem(
 ) -> Result<Option<PreflightProblem>, ApiError> {
     let account = match cloud.get_one("/v2/account", "account").await {
         Err(error) if error.class == ErrorClass::Auth => None,
-        answer => answer?,
+        response => response?,
     };
     let Some(limit) = account.map(|it: Account| it.droplet_limit) else {
         return Ok(None);

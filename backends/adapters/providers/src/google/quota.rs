@@ -60,7 +60,7 @@ pub(super) async fn problems(
         let project: Option<WithQuotas> = match read(cloud.api(), "").await {
             // The role of earlier releases lacks `compute.projects.get`.
             Err(error) if error.class == ErrorClass::Auth => None,
-            answer => answer?,
+            response => response?,
         };
         problems.extend(problems_in(None, &project.unwrap_or_default().quotas, &all));
     }

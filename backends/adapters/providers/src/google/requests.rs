@@ -72,8 +72,8 @@ struct Operation {
 }
 
 impl Operation {
-    fn of(answer: &Value) -> Result<Self, ApiError> {
-        typed(answer).map_err(|error| error.of("an operation of Google Cloud").after_change())
+    fn of(response: &Value) -> Result<Self, ApiError> {
+        typed(response).map_err(|error| error.of("an operation of Google Cloud").after_change())
     }
 
     fn is_done(&self) -> bool {

@@ -177,7 +177,7 @@ async fn a_user_and_a_job_of_github_act_as_a_service_account() {
     let fake = FakeHttpServer::start(|request: &ReceivedRequest| {
         let sent = request.headers.get("authorization").map(String::as_str);
         let is_known = ["subject_token=jwt", "refresh_token=r"].map(|it| request.text.contains(it));
-        let answer = match (request.path.rsplit('/').next().unwrap(), sent) {
+        let response = match (request.path.rsplit('/').next().unwrap(), sent) {
             ("job", Some("Bearer hunter2")) if request.query["audience"] == "a" => {
                 json!({"value": "jwt"})
             }
@@ -186,7 +186,7 @@ async fn a_user_and_a_job_of_github_act_as_a_service_account() {
             (_, Some("Bearer ya29.c")) => json!({}),
             _ => return FakeReaction::json(401, &json!({})),
         };
-        FakeReaction::json(200, &answer)
+        FakeReaction::json(200, &response)
     })
     .await;
     let url = fake.url();

@@ -43,8 +43,8 @@ pub(crate) async fn list_prices(
     question: &PriceQuestion,
 ) -> Result<ListedPrices, PreflightProblem> {
     let cloud = HetznerAdapter::new(instance.clone(), endpoint)?;
-    let answer = cloud.api().get_as("/pricing", &[], Some("pricing")).await;
-    let pricing: Pricing = answer.map_err(failed(instance, DIALECT.token_fix))?;
+    let response = cloud.api().get_as("/pricing", &[], Some("pricing")).await;
+    let pricing: Pricing = response.map_err(failed(instance, DIALECT.token_fix))?;
     let mut listed = ListedPrices {
         currency: pricing.currency,
         machines_per: "month",

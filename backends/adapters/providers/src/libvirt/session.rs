@@ -141,7 +141,7 @@ impl HypervisorSession {
             Err(RpcError::Lost(why)) => Err(RpcError::Unsent(format!(
                 "the connection to libvirt ended: {why}"
             ))),
-            answer => answer,
+            response => response,
         }
     }
 

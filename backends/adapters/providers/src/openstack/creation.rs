@@ -64,6 +64,7 @@ pub(super) async fn create_dependent<T: DeserializeOwned>(
     let body = json!({ of.one: fields });
     let outcome = api.change(Method::POST, of.path, Some(&body)).await;
     retry_if_unknown(
-        outcome.and_then(|answer| typed_field(&answer, of.one).map_err(FieldError::after_change)),
+        outcome
+            .and_then(|response| typed_field(&response, of.one).map_err(FieldError::after_change)),
     )
 }

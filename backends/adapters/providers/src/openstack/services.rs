@@ -76,15 +76,15 @@ struct Keystone {
 impl TokenSource for Keystone {
     fn fetch(&self) -> BoxFuture<'_, Result<ExpiringToken, ApiError>> {
         Box::pin(async move {
-            let answer = self.api.send(login(&self.request)).await?;
-            let token = answer.headers.get("x-subject-token");
+            let response = self.api.send(login(&self.request)).await?;
+            let token = response.headers.get("x-subject-token");
             let Some(token) = token.and_then(|token| token.to_str().ok()) else {
                 let detail = "OpenStack: POST /auth/tokens returned no token";
                 return Err(ApiError::new(ErrorClass::Invalid, detail));
             };
             Ok(ExpiringToken {
                 token: Secret::new(token),
-                valid: validity(&typed_field(&answer.body, "token").unwrap_or_default()),
+                valid: validity(&typed_field(&response.body, "token").unwrap_or_default()),
             })
         })
     }
@@ -107,8 +107,8 @@ pub(super) async fn project(cloud: &OpenStackAdapter) -> Result<String, ApiError
     let invalid = |why: &str| ApiError::new(ErrorClass::Invalid, format!("OpenStack: {why}"));
     let body = cloud.vendor().account.token_request();
     let body = body.map_err(|setting| invalid(&setting))?;
-    let answer = cloud.api().send(login(&body)).await?.body;
-    let token: Token = typed_field(&answer, "token").unwrap_or_default();
+    let response = cloud.api().send(login(&body)).await?.body;
+    let token: Token = typed_field(&response, "token").unwrap_or_default();
     let id = token.project.map(|project| project.id);
     id.ok_or_else(|| invalid("the token has no project"))
 }

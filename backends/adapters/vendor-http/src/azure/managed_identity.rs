@@ -40,15 +40,15 @@ impl ManagedIdentity {
             .no_proxy()
             .timeout(Duration::from_secs(10));
         let request = client.build()?.get(self.address.clone());
-        let answer = request.header("metadata", "true").send().await?;
-        answer.error_for_status()?.json().await
+        let response = request.header("metadata", "true").send().await?;
+        response.error_for_status()?.json().await
     }
 }
 
 impl TokenSource for ManagedIdentity {
     fn fetch(&self) -> BoxFuture<'_, Result<ExpiringToken, ApiError>> {
         Box::pin(async move {
-            let answer = self.ask().await.map_err(|error| {
+            let response = self.ask().await.map_err(|error| {
                 // It answers 400 if the machine has no such identity.
                 let class = match error.status() {
                     Some(StatusCode::BAD_REQUEST | StatusCode::FORBIDDEN) => ErrorClass::Auth,
@@ -58,7 +58,7 @@ impl TokenSource for ManagedIdentity {
                 let detail = format!("Azure: no token for the managed identity: {why}");
                 ApiError::new(class, detail)
             })?;
-            expiring_token(&answer)
+            expiring_token(&response)
         })
     }
 

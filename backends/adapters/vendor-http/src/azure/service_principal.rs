@@ -110,10 +110,10 @@ impl TokenSource for ServicePrincipal {
 }
 
 /// The token in an answer. A metadata server writes the seconds as text.
-pub(super) fn expiring_token(answer: &Value) -> Result<ExpiringToken, ApiError> {
-    let seconds = &answer["expires_in"];
+pub(super) fn expiring_token(response: &Value) -> Result<ExpiringToken, ApiError> {
+    let seconds = &response["expires_in"];
     let seconds = seconds.as_u64().or_else(|| seconds.as_str()?.parse().ok());
-    let token = answer["access_token"].as_str();
+    let token = response["access_token"].as_str();
     let Some((token, seconds)) = token.zip(seconds) else {
         let detail = "Azure: the token service returned no token";
         return Err(ApiError::new(ErrorClass::Invalid, detail));
@@ -159,8 +159,8 @@ mod tests {
     #[test]
     fn tokens_have_an_end() {
         for seconds in [json!(3_599), json!("3599")] {
-            let answer = json!({"access_token": "a", "expires_in": seconds});
-            let token = expiring_token(&answer).unwrap();
+            let response = json!({"access_token": "a", "expires_in": seconds});
+            let token = expiring_token(&response).unwrap();
             assert_eq!(token.valid, Duration::from_secs(3_599));
         }
         assert!(expiring_token(&json!({"access_token": "a"})).is_err());

@@ -93,14 +93,14 @@ pub(super) async fn fetch(
         action: Some("the request for an access token"),
         ..HttpRequest::change(Method::POST, "")
     };
-    let answer = client.send(request).await?.body;
-    let token = answer["access_token"].as_str().ok_or_else(|| {
+    let response = client.send(request).await?.body;
+    let token = response["access_token"].as_str().ok_or_else(|| {
         let detail = "Google's OAuth server returned no token";
         ApiError::new(ErrorClass::Invalid, detail)
     })?;
     Ok(ExpiringToken {
         token: Secret::new(token),
-        valid: Duration::from_secs(answer["expires_in"].as_u64().unwrap_or(3_600)),
+        valid: Duration::from_secs(response["expires_in"].as_u64().unwrap_or(3_600)),
     })
 }
 

@@ -157,9 +157,9 @@ mod tests {
                     changes: false,
                     ..HttpRequest::change(Method::POST, "/token")
                 };
-                let answer = self.0.send(request).await?;
+                let response = self.0.send(request).await?;
                 Ok(ExpiringToken {
-                    token: Secret::new(answer.body["access_token"].as_str().unwrap()),
+                    token: Secret::new(response.body["access_token"].as_str().unwrap()),
                     valid: Duration::from_secs(3_600),
                 })
             })

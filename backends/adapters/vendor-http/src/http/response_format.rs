@@ -85,7 +85,7 @@ mod tests {
 
     #[test]
     fn xml_is_read_as_json() {
-        let answer = br#"<?xml version="1.0" encoding="UTF-8"?>
+        let response = br#"<?xml version="1.0" encoding="UTF-8"?>
             <DescribeVpcsResponse xmlns="http://ec2.amazonaws.com/doc/2016-11-15/">
               <requestId>a-1</requestId>
               <vpcSet><item><vpcId>vpc-1</vpcId><isDefault>false</isDefault>
@@ -94,7 +94,7 @@ mod tests {
             </DescribeVpcsResponse>"#;
         let tags = json!([{"key": "Name", "value": "a & b"}]);
         let vpc = json!({"vpcId": "vpc-1", "isDefault": "false", "tagSet": tags});
-        let read = EC2.read(answer).unwrap();
+        let read = EC2.read(response).unwrap();
         let expected = json!({"requestId": "a-1", "vpcSet": [vpc], "nextToken": null});
         assert_eq!(read, expected);
         let refusal = b"<Response><Errors><Error><Code>Odd</Code></Error></Errors></Response>";

@@ -227,8 +227,8 @@ async fn list_refuses_endless_and_malformed_listings() {
         json!({"things": ["text"]}),
     ];
     for body in bodies {
-        let answer = body.clone();
-        let fake = FakeHttpServer::start(move |_| FakeReaction::json(200, &answer)).await;
+        let response = body.clone();
+        let fake = FakeHttpServer::start(move |_| FakeReaction::json(200, &response)).await;
         let listed = client_at(&fake.url())
             .list::<u8>("/things", &[], "things")
             .await;

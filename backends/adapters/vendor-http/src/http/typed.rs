@@ -73,8 +73,8 @@ impl From<FieldError> for ApiError {
 ///
 /// # Errors
 /// A field that the type requires is missing, or has another type.
-pub fn typed<'a, T: Deserialize<'a>>(answer: &'a Value) -> Result<T, FieldError> {
-    Ok(serde_path_to_error::deserialize(answer)?)
+pub fn typed<'a, T: Deserialize<'a>>(response: &'a Value) -> Result<T, FieldError> {
+    Ok(serde_path_to_error::deserialize(response)?)
 }
 
 /// The same for a field of an answer, such as `server` or `result`.
@@ -82,10 +82,10 @@ pub fn typed<'a, T: Deserialize<'a>>(answer: &'a Value) -> Result<T, FieldError>
 /// # Errors
 /// That field is missing, or one in it.
 pub fn typed_field<'a, T: Deserialize<'a>>(
-    answer: &'a Value,
+    response: &'a Value,
     field: &str,
 ) -> Result<T, FieldError> {
-    let part = answer
+    let part = response
         .get(field)
         .ok_or_else(|| FieldError::missing(field))?;
     typed(part).map_err(|error| error.of(field))

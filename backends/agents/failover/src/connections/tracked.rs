@@ -42,9 +42,9 @@ pub(super) fn forget(connections: &[TrackedConnection]) -> io::Result<()> {
     socket.set_nonblocking(true)?;
     for connection in connections {
         socket.send(&connection.deletion())?;
-        let mut answer = [0; 20];
-        socket.read_exact(&mut answer)?;
-        let [.., a, b, c, d] = answer;
+        let mut response = [0; 20];
+        socket.read_exact(&mut response)?;
+        let [.., a, b, c, d] = response;
         match -i32::from_ne_bytes([a, b, c, d]) {
             0 | ENOENT => {}
             code => return Err(io::Error::from_raw_os_error(code)),

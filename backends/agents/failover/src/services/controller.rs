@@ -168,8 +168,8 @@ mod tests {
                         json!({"items": [service("NodePort"), service("LoadBalancer")]}),
                     ),
                 };
-                let answer = format!("HTTP/1.1 {code} X\r\nconnection: close\r\n\r\n{body}");
-                stream.write_all(answer.as_bytes()).await.unwrap();
+                let response = format!("HTTP/1.1 {code} X\r\nconnection: close\r\n\r\n{body}");
+                stream.write_all(response.as_bytes()).await.unwrap();
             }
         });
         let _ = rustls::crypto::ring::default_provider().install_default();

@@ -86,8 +86,8 @@ async fn checked(before: &Checks, ports: &OpenPorts, timing: BackendCheck) -> Ch
     let asked = addresses
         .into_iter()
         .map(|at| async move { (at, health(at, limit).await) });
-    let answers = asked.collect::<JoinSet<_>>().join_all().await.into_iter();
-    answers
+    let responses = asked.collect::<JoinSet<_>>().join_all().await.into_iter();
+    responses
         .map(|(at, now)| (at, counted(before.get(&at).copied(), now, timing)))
         .collect()
 }

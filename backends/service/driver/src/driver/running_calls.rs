@@ -47,8 +47,8 @@ impl RunningCalls {
 
     pub(super) fn start(&mut self, running: RunningCall, adapter: &Adapter) {
         let id = running.id;
-        let answer = adapter(running.call.clone());
-        let abort = self.tasks.spawn(async move { (id, answer.await) });
+        let response = adapter(running.call.clone());
+        let abort = self.tasks.spawn(async move { (id, response.await) });
         let before = self.open.insert(id, (running, abort));
         assert!(before.is_none(), "the driver starts a call once");
     }

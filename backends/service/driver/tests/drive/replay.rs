@@ -99,11 +99,11 @@ fn replay_reports_a_changed_trace() {
     );
     assert!(words.recorded != words.replayed, "{words}");
 
-    let answer = first("event LIKE '%\"Seen\"%'");
+    let response = first("event LIKE '%\"Seen\"%'");
     let list = "json_set(event, '$.answer.outcome', json('{\"Ok\":{\"List\":[]}}'))";
     let wrong = tampered(
         dir.path(),
-        &format!("UPDATE trace SET event = {list} WHERE {answer}"),
+        &format!("UPDATE trace SET event = {list} WHERE {response}"),
     );
     assert!(
         wrong.replayed.contains("panic") && wrong.replayed.contains("List"),

@@ -64,11 +64,11 @@ fn stopping_after_init(
         let (authorities, stop) = (Arc::clone(&authorities), stop.clone());
         Box::pin(async move {
             cluster.put_cas(&call, &authorities).await?;
-            let answer = port(call).await;
-            if answer.is_ok() {
+            let response = port(call).await;
+            if response.is_ok() {
                 let _ended = stop.send(StopRequest::Terminate);
             }
-            answer
+            response
         })
     });
     ports.cluster = Some(wrapped);

@@ -125,13 +125,13 @@ impl GuardedAdapter {
     async fn check(&self) -> Result<(), ApiError> {
         if !self.login(|it| matches!(it.found, Some(Ok(_)))) {
             let found = timeout(ACCOUNT_TIMEOUT, self.inner.account()).await;
-            let silent = |_| {
+            let unreachable = |_| {
                 Err(ApiError::new(
                     ErrorClass::Unknown,
                     "its API does not respond",
                 ))
             };
-            self.login(|it| it.found = Some(found.unwrap_or_else(silent)));
+            self.login(|it| it.found = Some(found.unwrap_or_else(unreachable)));
         }
         self.login(|it| match (&it.expected, &it.found) {
             (Some(expected), Some(Ok(Some(found)))) if expected != found => {
@@ -147,8 +147,8 @@ impl GuardedAdapter {
         &self,
         read: impl Future<Output = Result<T, ApiError>>,
     ) -> Result<T, ApiError> {
-        let (checked, answer) = tokio::join!(self.check(), read);
-        checked.and(answer)
+        let (checked, response) = tokio::join!(self.check(), read);
+        checked.and(response)
     }
 }
 

@@ -199,7 +199,7 @@ impl SharedLog {
             match self.try_to_create(record).await {
                 Ok(true) => break,
                 Err(ObjectError::Unanswered(_)) if again() => sleep(RETRY).await,
-                answer => return answer,
+                response => return response,
             }
         }
         self.next += 1;

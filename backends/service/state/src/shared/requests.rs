@@ -23,8 +23,8 @@ async fn limited<T>(
     request: impl Future<Output = Result<T, ObjectError>>,
 ) -> Result<T, ObjectError> {
     let limit = REQUEST_TIMEOUT + Duration::from_secs(bytes as u64 / 100_000);
-    let answer = timeout(limit, request).await;
-    answer.unwrap_or_else(|_| Err(ObjectError::Unanswered("the request timed out".to_owned())))
+    let response = timeout(limit, request).await;
+    response.unwrap_or_else(|_| Err(ObjectError::Unanswered("the request timed out".to_owned())))
 }
 
 impl BucketRequests {
@@ -86,7 +86,7 @@ where
     for _ in 1..TRIES {
         match request().await {
             Err(ObjectError::Unanswered(_)) => sleep(RETRY).await,
-            answer => return answer,
+            response => return response,
         }
     }
     request().await

@@ -37,8 +37,8 @@ impl WriteTransaction<'_> {
         row: impl FnOnce(&Row<'_>) -> rusqlite::Result<T>,
     ) -> Result<Option<T>, StoreError> {
         let ask = self.transaction.prepare_cached(sql);
-        let answer = ask.and_then(|mut ask| ask.query_row(values, row).optional());
-        answer.map_err(|e| self.at.sql(e))
+        let response = ask.and_then(|mut ask| ask.query_row(values, row).optional());
+        response.map_err(|e| self.at.sql(e))
     }
 }
 

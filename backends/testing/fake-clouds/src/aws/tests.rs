@@ -46,24 +46,27 @@ impl Account {
         };
         request.path = self.cloud.path_of(&request).expect("it has an action");
         let calm = RequestFaults::default();
-        let answer = self
+        let response = self
             .cloud
             .answer(self.now, &request, &mut self.faults, &calm);
-        let body = answer.body.unwrap_or_default();
-        (answer.status, body.as_str().unwrap_or_default().to_owned())
+        let body = response.body.unwrap_or_default();
+        (
+            response.status,
+            body.as_str().unwrap_or_default().to_owned(),
+        )
     }
 
     /// The text of the first element of this name.
     fn made(&mut self, action: &str, parameters: &str, field: &str) -> String {
-        let (status, answer) = self.ask(action, parameters);
-        assert_eq!(status, 200, "{action}: {answer}");
-        element(&answer, field)
+        let (status, response) = self.ask(action, parameters);
+        assert_eq!(status, 200, "{action}: {response}");
+        element(&response, field)
     }
 
     fn refused(&mut self, action: &str, parameters: &str) -> String {
-        let (status, answer) = self.ask(action, parameters);
-        assert_ne!(status, 200, "{action}: {answer}");
-        element(&answer, "Code")
+        let (status, response) = self.ask(action, parameters);
+        assert_ne!(status, 200, "{action}: {response}");
+        element(&response, "Code")
     }
 
     /// A VPC with a subnet, and the parameters of an instance there.

@@ -84,9 +84,9 @@ impl FakeAzure {
             false => ArmEnd::Failed,
         };
         let operation = self.store.begin(&key, context.now, lasts, "Creating", end);
-        let mut answer = VendorResponse::new(201, self.store.objects[&key].body.clone());
-        answer.headers = self.operation_headers(context, target.region, operation);
-        Ok(answer)
+        let mut response = VendorResponse::new(201, self.store.objects[&key].body.clone());
+        response.headers = self.operation_headers(context, target.region, operation);
+        Ok(response)
     }
 
     /// Refuses an invalid body; returns the user data of a valid one.

@@ -26,8 +26,8 @@ const MACHINE: &str = "/resourceGroups/g/providers/Microsoft.Compute/virtualMach
 
 /// A request with its error code, or nothing if it succeeds.
 fn code(account: &mut VendorTestAccount, method: &str, rest: &str, body: &Value) -> (u16, String) {
-    let (status, answer) = account.ask(method, &path(rest), body);
-    let code = answer["error"]["code"].as_str().unwrap_or_default();
+    let (status, response) = account.ask(method, &path(rest), body);
+    let code = response["error"]["code"].as_str().unwrap_or_default();
     (status, code.to_owned())
 }
 

@@ -34,9 +34,9 @@ fn a_droplet_becomes_active_and_can_be_deleted() {
     assert_eq!(made["droplet"]["status"], "new");
     assert_eq!(made["droplet"]["networks"]["v4"], json!([]));
     let path = format!("/droplets/{}", made["droplet"]["id"]);
-    let (status, answer) = project.ask("DELETE", &path, &Value::Null);
+    let (status, response) = project.ask("DELETE", &path, &Value::Null);
     assert_eq!(
-        (status, &answer["id"]),
+        (status, &response["id"]),
         (422, &json!("unprocessable_entity"))
     );
     project.wait(600);
@@ -94,8 +94,8 @@ fn create_vpc_refuses_taken_names_and_ranges() {
         (vpc("a_b", "10.9.0.0/24"), 422),
     ];
     for (body, expected) in cases {
-        let (status, answer) = project.ask("POST", "/vpcs", &body);
-        assert_eq!(status, expected, "{body}: {answer}");
+        let (status, response) = project.ask("POST", "/vpcs", &body);
+        assert_eq!(status, expected, "{body}: {response}");
     }
     project.make("/vpcs", &vpc("b", "10.9.0.0/24"));
 }
@@ -125,11 +125,11 @@ fn faults_are_reported_with_digitaloceans_messages() {
     furnished(&mut project);
     let refused = |project: &mut VendorTestAccount, fault: VendorFault| {
         let id = project.faults.begin(project.now, fault);
-        let (status, answer) = project.ask("POST", "/droplets", &droplet("a"));
+        let (status, response) = project.ask("POST", "/droplets", &droplet("a"));
         project.faults.end(id);
         (
             status,
-            answer["message"].as_str().unwrap_or_default().to_owned(),
+            response["message"].as_str().unwrap_or_default().to_owned(),
         )
     };
     let (status, message) = refused(
@@ -169,12 +169,12 @@ fn requests_are_limited_per_minute() {
         count
     };
     assert_eq!(many(&mut project), 250);
-    let answer = project.raw("GET", "/regions", Some("token"), Vec::new());
-    let limit = answer
+    let response = project.raw("GET", "/regions", Some("token"), Vec::new());
+    let limit = response
         .headers
         .iter()
         .find(|(name, _)| *name == "ratelimit-limit");
-    assert_eq!((answer.status, limit.unwrap().1.as_str()), (429, "5000"));
+    assert_eq!((response.status, limit.unwrap().1.as_str()), (429, "5000"));
     project.now += Span::from_secs(60);
     assert_eq!(many(&mut project), 250);
 }
@@ -183,7 +183,7 @@ fn requests_are_limited_per_minute() {
 fn requests_without_a_token_are_refused() {
     let mut project = account();
     for bearer in [None, Some("")] {
-        let answer = project.raw("GET", "/droplets", bearer, Vec::new());
-        assert_eq!(answer.status, 401);
+        let response = project.raw("GET", "/droplets", bearer, Vec::new());
+        assert_eq!(response.status, 401);
     }
 }

@@ -40,8 +40,8 @@ impl FakeGoogle {
         place: &str,
         kind: GoogleKind,
     ) -> GoogleResult<VendorResponse> {
-        if let Some(answer) = self.repeated(context.request) {
-            return Ok(answer);
+        if let Some(response) = self.repeated(context.request) {
+            return Ok(response);
         }
         let fields = GoogleFields::read(&context.request.body)?;
         let name = fields.text("name")?;

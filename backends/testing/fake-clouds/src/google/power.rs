@@ -26,8 +26,8 @@ impl FakeGoogle {
     ) -> GoogleResult<VendorResponse> {
         let work = METHODS.into_iter().find(|known| *known == method);
         let work = work.ok_or_else(|| GoogleRefusal::not_found(&context.request.path))?;
-        if let Some(answer) = self.repeated(context.request) {
-            return Ok(answer);
+        if let Some(response) = self.repeated(context.request) {
+            return Ok(response);
         }
         let instance = self.idle(context, path)?;
         let mut body = instance.body.clone();

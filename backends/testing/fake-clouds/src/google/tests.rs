@@ -21,8 +21,8 @@ fn furnished() -> VendorTestAccount {
         NETWORKS,
         &json!({"name": "net", "autoCreateSubnetworks": false}),
     );
-    let (status, answer) = project.ask("POST", SUBNETS, &subnet);
-    assert_eq!(status, 400, "the network is not ready: {answer}");
+    let (status, response) = project.ask("POST", SUBNETS, &subnet);
+    assert_eq!(status, 400, "the network is not ready: {response}");
     project.wait(60);
     begin(&mut project, SUBNETS, &subnet);
     project.wait(60);
@@ -71,8 +71,8 @@ fn a_request_id_makes_one_instance() {
     let operation = begin(&mut project, &path, &instance("a"));
     let again = begin(&mut project, &path, &instance("a"));
     assert_eq!(operation["id"], again["id"]);
-    let (status, answer) = project.ask("POST", INSTANCES, &instance("a"));
-    let reason = &answer["error"]["errors"][0]["reason"];
+    let (status, response) = project.ask("POST", INSTANCES, &instance("a"));
+    let reason = &response["error"]["errors"][0]["reason"];
     assert_eq!((status, reason), (409, &json!("alreadyExists")));
     let one = format!("{INSTANCES}/a");
     assert_eq!(project.get(&one)["status"], "PROVISIONING");
@@ -160,11 +160,11 @@ fn wrong_requests_are_refused() {
         ),
     ];
     for (path, body, expected) in cases {
-        let (status, answer) = project.ask("POST", path, &body);
-        assert_eq!(status, expected, "{body}: {answer}");
+        let (status, response) = project.ask("POST", path, &body);
+        assert_eq!(status, expected, "{body}: {response}");
     }
     begin(&mut project, FIREWALLS, &rule(json!(["192.0.2.0/24"])));
-    let (_, answer) = project.ask("DELETE", &format!("{NETWORKS}/net"), &Value::Null);
-    let reason = &answer["error"]["errors"][0]["reason"];
+    let (_, response) = project.ask("DELETE", &format!("{NETWORKS}/net"), &Value::Null);
+    let reason = &response["error"]["errors"][0]["reason"];
     assert_eq!(reason, "resourceInUseByAnotherResource");
 }

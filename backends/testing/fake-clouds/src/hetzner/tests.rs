@@ -261,16 +261,16 @@ fn requests_beyond_the_rate_limit_are_refused() {
         ..FakeCloudSettings::new(crate::CloudVendor::Hetzner)
     });
     let ask = |project: &mut VendorTestAccount| {
-        let answer = project.raw("GET", "/servers", Some("t"), Vec::new());
+        let response = project.raw("GET", "/servers", Some("t"), Vec::new());
         let header = |name: &str| {
-            let mut all = answer.headers.iter();
+            let mut all = response.headers.iter();
             all.find(|(n, _)| *n == name)
                 .map(|(_, value)| value.clone())
                 .expect("it is there")
         };
         let numbers = [header("ratelimit-remaining"), header("ratelimit-reset")];
         (
-            answer.status,
+            response.status,
             numbers.map(|text| text.parse::<u64>().expect("a number")),
         )
     };

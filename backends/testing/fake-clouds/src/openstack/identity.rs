@@ -64,9 +64,9 @@ impl FakeOpenStack {
                     "project": {"id": uuid(1), "name": "quorate"},
                     "catalog": catalogue,
                 }});
-                let mut answer = VendorResponse::new(201, shown);
-                answer.headers.push(("x-subject-token", token));
-                Ok(answer)
+                let mut response = VendorResponse::new(201, shown);
+                response.headers.push(("x-subject-token", token));
+                Ok(response)
             }
             ("GET", ["auth", "catalog"]) => {
                 let shown = json!({"catalog": catalogue, "links": {}});

@@ -21,11 +21,11 @@ impl TestProject {
         let account = VendorTestAccount::with(&settings);
         let token = String::new();
         let mut project = Self { account, token };
-        let (status, answer) = project.log_in("wrong");
-        assert_eq!((status, answer), (401, None));
-        let (status, answer) = project.log_in("secret");
+        let (status, response) = project.log_in("wrong");
+        assert_eq!((status, response), (401, None));
+        let (status, response) = project.log_in("secret");
         assert_eq!(status, 201);
-        project.token = answer.expect("a token");
+        project.token = response.expect("a token");
         project
     }
 
@@ -53,23 +53,23 @@ impl TestProject {
         let user = json!({"name": "a", "domain": {"id": "default"}, "password": password});
         let identity = json!({"methods": ["password"], "password": {"user": user}});
         let body = json!({"auth": {"identity": identity}});
-        let answer = self.send("POST", "/identity/v3/auth/tokens", &body);
-        let mut headers = answer.headers.into_iter();
+        let response = self.send("POST", "/identity/v3/auth/tokens", &body);
+        let mut headers = response.headers.into_iter();
         let token = headers.find(|(name, _)| *name == "x-subject-token");
-        (answer.status, token.map(|(_, token)| token))
+        (response.status, token.map(|(_, token)| token))
     }
 
     fn ask(&mut self, method: &str, path: &str, body: &Value) -> (u16, Value) {
-        let answer = self.send(method, path, body);
-        (answer.status, answer.body.unwrap_or_default())
+        let response = self.send(method, path, body);
+        (response.status, response.body.unwrap_or_default())
     }
 
     /// Creates one of Neutron's objects and returns it.
     fn make(&mut self, path: &str, kind: &str, fields: &Value) -> Value {
         let path = format!("/network/v2.0/{path}");
-        let (status, mut answer) = self.ask("POST", &path, &json!({ kind: fields }));
-        assert_eq!(status, 201, "{answer}");
-        answer[kind].take()
+        let (status, mut response) = self.ask("POST", &path, &json!({ kind: fields }));
+        assert_eq!(status, 201, "{response}");
+        response[kind].take()
     }
 
     /// A port in a network with a subnet, and the request for a server that has it.

@@ -250,9 +250,9 @@ impl User {
         let endpoint = self.cloud.endpoint().parse().unwrap();
         let client = client_builder(&endpoint).build().unwrap();
         let request = client.request(method, format!("{}{path}", self.cloud.endpoint()));
-        let answer = request.bearer_auth(TOKEN).json(body).send().await.unwrap();
+        let response = request.bearer_auth(TOKEN).json(body).send().await.unwrap();
         self.cloud.skip(Span::from_secs(600));
-        answer
+        response
             .error_for_status()
             .unwrap()
             .json()

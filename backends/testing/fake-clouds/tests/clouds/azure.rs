@@ -77,9 +77,9 @@ async fn by_hand(cloud: &FakeCloud, method: Method, path: &str, body: &Value) ->
     let url = format!("{}{SUBSCRIPTION}{path}?api-version=1", cloud.endpoint());
     let client = reqwest::Client::builder().no_proxy().build().unwrap();
     let request = client.request(method, url).bearer_auth(fixture::TOKEN);
-    let answer = request.json(body).send().await.unwrap();
-    assert!(answer.status().is_success(), "{answer:?}");
-    answer.json().await.unwrap_or_default()
+    let response = request.json(body).send().await.unwrap();
+    assert!(response.status().is_success(), "{response:?}");
+    response.json().await.unwrap_or_default()
 }
 
 /// Azure would delete it with the group.

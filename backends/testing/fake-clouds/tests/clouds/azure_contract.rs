@@ -143,8 +143,8 @@ async fn ask(adapter: &AzureAdapter, verb: Verb, resource: &Arc<Resource>) {
         match adapter.call(&call).await {
             // The role of a machine has changed first.
             Err(error) if error.class == ErrorClass::Busy => {}
-            answer => {
-                answer.unwrap_or_else(|error| panic!("{verb} {}: {error}", resource.id));
+            response => {
+                response.unwrap_or_else(|error| panic!("{verb} {}: {error}", resource.id));
                 return;
             }
         }
@@ -161,14 +161,14 @@ async fn all_bodies() -> (Vec<RecordedBody>, Vec<RecordedBody>) {
     };
     let cloud = serve(listener, settings).await.unwrap();
     let to = cloud.address();
-    let answers = Arc::new(Mutex::new(Vec::new()));
-    let heard = Arc::clone(&answers);
+    let responses = Arc::new(Mutex::new(Vec::new()));
+    let heard = Arc::clone(&responses);
     let fake = FakeHttpServer::start(move |request| {
         let (status, text) = block_in_place(|| forward(request, to));
         if (200..300).contains(&status) {
             let body = serde_json::from_str(&text).unwrap_or_default();
-            let answer = (request.method.clone(), request.path.clone(), body);
-            heard.lock().unwrap().push(answer);
+            let response = (request.method.clone(), request.path.clone(), body);
+            heard.lock().unwrap().push(response);
         }
         FakeReaction::Answer(status, Vec::new(), text)
     })
@@ -204,8 +204,8 @@ async fn all_bodies() -> (Vec<RecordedBody>, Vec<RecordedBody>) {
     }
     let sent = fake.requests().into_iter();
     let sent = sent.map(|request| (request.method, request.path, request.body));
-    let answers = answers.lock().unwrap().clone();
-    (sent.collect(), answers)
+    let responses = responses.lock().unwrap().clone();
+    (sent.collect(), responses)
 }
 
 /// The mistakes in a body; `None` if the file has no model of it.
@@ -240,11 +240,11 @@ async fn azure_requests_and_answers_match_the_models() {
         return;
     };
     let schema = read(&folder.join("arm.schema.json"));
-    let (requests, answers) = all_bodies().await;
+    let (requests, responses) = all_bodies().await;
     let mut checked = BTreeSet::new();
     let requests = requests.iter().filter(|(_, _, body)| body.is_object());
     let requests: Vec<_> = requests.collect();
-    for recorded in requests.iter().copied().chain(&answers) {
+    for recorded in requests.iter().copied().chain(&responses) {
         // A deletion answers with nothing.
         if recorded.2.is_null() {
             continue;

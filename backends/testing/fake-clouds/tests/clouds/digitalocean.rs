@@ -38,8 +38,8 @@ async fn change_by_hand(cloud: &FakeCloud, method: Method, path: &str, body: &Va
     let url = format!("{}/v2{path}", cloud.endpoint());
     let client = reqwest::Client::builder().no_proxy().build().unwrap();
     let request = client.request(method, url).bearer_auth(fixture::TOKEN);
-    let answer = request.json(body).send().await.unwrap();
-    assert!(answer.status().is_success(), "{answer:?}");
+    let response = request.json(body).send().await.unwrap();
+    assert!(response.status().is_success(), "{response:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -86,8 +86,8 @@ async fn all_requests() -> Vec<ReceivedRequest> {
             peers: PeerTable::default(),
             serial: None,
         };
-        let answer = adapter.call(&call).await;
-        answer.unwrap_or_else(|error| panic!("{verb} {}: {error}", resource.id));
+        let response = adapter.call(&call).await;
+        response.unwrap_or_else(|error| panic!("{verb} {}: {error}", resource.id));
     };
     let made = wanted(&[80]);
     assert_eq!(adapter.preflight(&made).await, []);

@@ -63,9 +63,9 @@ impl Account {
                     &json!({"access_token": TOKEN, "expires_in": 3_600}),
                 );
             }
-            let answer = tokio::task::block_in_place(|| forward(request, address));
-            let FakeReaction::Answer(status @ 200, _, text) = &answer else {
-                return answer;
+            let response = tokio::task::block_in_place(|| forward(request, address));
+            let FakeReaction::Answer(status @ 200, _, text) = &response else {
+                return response;
             };
             let mut body = serde_json::from_str(text).unwrap_or_default();
             change(&request.path, &mut body);
@@ -146,11 +146,11 @@ fn each(list: &mut Value) -> impl Iterator<Item = &mut Value> {
 async fn google_names_the_quotas_of_a_trial_project() {
     let quota =
         |metric: &str, limit: f64| json!([{"metric": metric, "limit": limit, "usage": 0.0}]);
-    let account = Account::at(CloudVendor::Google, move |path, answer| {
+    let account = Account::at(CloudVendor::Google, move |path, response| {
         if path.ends_with("/regions/europe-west3") {
-            answer["quotas"] = quota("SSD_TOTAL_GB", 250.0);
+            response["quotas"] = quota("SSD_TOTAL_GB", 250.0);
         } else if path.ends_with("/projects/lab") {
-            answer["quotas"] = quota("CPUS_ALL_REGIONS", 12.0);
+            response["quotas"] = quota("CPUS_ALL_REGIONS", 12.0);
         }
     });
     let said = account
@@ -170,9 +170,9 @@ async fn google_names_the_quotas_of_a_trial_project() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dead_zone_at_google_counts_only_in_a_region_of_the_cluster() {
     for (zone, listed) in [("me-central2-a", true), ("europe-west3-b", false)] {
-        let account = Account::at(CloudVendor::Google, move |path, answer| {
+        let account = Account::at(CloudVendor::Google, move |path, response| {
             if path.ends_with("/aggregated/instances") {
-                answer["items"][format!("zones/{zone}")] =
+                response["items"][format!("zones/{zone}")] =
                     json!({"warning": {"code": "UNREACHABLE"}});
             }
         });
@@ -184,11 +184,11 @@ async fn a_dead_zone_at_google_counts_only_in_a_region_of_the_cluster() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_firewall_at_google_fails_if_one_of_its_rules_fails_later() {
-    let account = Account::at(CloudVendor::Google, |path, answer| {
-        let target = answer.get("targetLink").and_then(Value::as_str);
+    let account = Account::at(CloudVendor::Google, |path, response| {
+        let target = response.get("targetLink").and_then(Value::as_str);
         if path.ends_with("/wait") && target.is_some_and(|link| link.contains("/firewalls/")) {
-            answer["status"] = json!("DONE");
-            answer["error"] =
+            response["status"] = json!("DONE");
+            response["error"] =
                 json!({"errors": [{"code": "QUOTA_EXCEEDED", "message": "no more rules"}]});
         }
     });
@@ -208,11 +208,11 @@ async fn google_creates_machines_with_gpus() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn azure_names_a_family_without_quota() {
-    let account = Account::at(CloudVendor::Azure, |path, answer| {
+    let account = Account::at(CloudVendor::Azure, |path, response| {
         if path.ends_with("/skus") {
-            each(&mut answer["value"]).for_each(|it| it["family"] = json!("standardDSv5Family"));
+            each(&mut response["value"]).for_each(|it| it["family"] = json!("standardDSv5Family"));
         } else if path.ends_with("/usages") {
-            answer["value"] =
+            response["value"] =
                 json!([{"name": {"value": "standardDSv5Family"}, "currentValue": 0, "limit": 0}]);
         }
     });
@@ -226,10 +226,10 @@ async fn azure_names_a_family_without_quota() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn azure_names_a_type_whose_zones_are_all_closed() {
-    let account = Account::at(CloudVendor::Azure, |path, answer| {
+    let account = Account::at(CloudVendor::Azure, |path, response| {
         if path.ends_with("/skus") {
             let closed = json!([{"type": "Zone", "restrictionInfo": {"zones": ["1", "2", "3"]}}]);
-            each(&mut answer["value"]).for_each(|it| it["restrictions"] = closed.clone());
+            each(&mut response["value"]).for_each(|it| it["restrictions"] = closed.clone());
         }
     });
     let account = account.await;
@@ -256,9 +256,9 @@ async fn a_resource_group_stays_unless_all_of_it_can_be_seen() {
         (json!({"actions": ["*/read"]}), true),
     ] {
         let shown = role.clone();
-        let account = Account::at(CloudVendor::Azure, move |path, answer| {
+        let account = Account::at(CloudVendor::Azure, move |path, response| {
             if path.ends_with("/permissions") {
-                answer["value"] = json!([shown]);
+                response["value"] = json!([shown]);
             }
         });
         let account = account.await;
@@ -278,9 +278,9 @@ async fn a_resource_group_stays_unless_all_of_it_can_be_seen() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn hetzner_names_the_types_that_are_on_sale() {
-    let account = Account::at(CloudVendor::Hetzner, |path, answer| {
+    let account = Account::at(CloudVendor::Hetzner, |path, response| {
         if path.ends_with("/server_types") {
-            for offer in each(&mut answer["server_types"]).filter(|it| it["name"] != "cpx22") {
+            for offer in each(&mut response["server_types"]).filter(|it| it["name"] != "cpx22") {
                 each(&mut offer["locations"]).for_each(|it| it["available"] = json!(false));
             }
         }
@@ -294,9 +294,9 @@ async fn hetzner_names_the_types_that_are_on_sale() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn digitalocean_names_its_limit_of_droplets() {
-    let account = Account::at(CloudVendor::DigitalOcean, |path, answer| {
+    let account = Account::at(CloudVendor::DigitalOcean, |path, response| {
         if path.ends_with("/account") {
-            answer["account"]["droplet_limit"] = json!(3);
+            response["account"]["droplet_limit"] = json!(3);
         }
     });
     let said = account.await.problems("s-2vcpu-4gb", "fra1").await;
@@ -307,8 +307,8 @@ async fn digitalocean_names_its_limit_of_droplets() {
 }
 
 /// Takes a field out of all objects in an answer.
-fn remove_everywhere(answer: &mut Value, field: &str) {
-    match answer {
+fn remove_everywhere(response: &mut Value, field: &str) {
+    match response {
         Value::Object(fields) => {
             fields.remove(field);
             fields
@@ -348,8 +348,8 @@ async fn a_missing_field_is_an_error_that_names_it() {
     ] {
         let lacking = Arc::new(Mutex::new(""));
         let read = Arc::clone(&lacking);
-        let account = Account::at(vendor, move |_, answer| {
-            remove_everywhere(answer, &read.lock().unwrap())
+        let account = Account::at(vendor, move |_, response| {
+            remove_everywhere(response, &read.lock().unwrap())
         })
         .await;
         account.create_machine(machine_type).await;

@@ -102,12 +102,12 @@ async fn all_exchanges() -> Exchanges {
     let (to, log) = (cloud.address(), Arc::new(Mutex::new(Exchanges::new())));
     let heard = Arc::clone(&log);
     let proxy = FakeHttpServer::start(move |request| {
-        let answer = block_in_place(|| forward(request, to));
-        if let FakeReaction::Answer(status, _, body) = &answer {
+        let response = block_in_place(|| forward(request, to));
+        if let FakeReaction::Answer(status, _, body) = &response {
             let body = serde_json::from_str(body).unwrap_or_default();
             heard.lock().unwrap().push((request.clone(), *status, body));
         }
-        answer
+        response
     })
     .await;
     let secret = json!({"type": "access_token", "token": "t", "project_id": "lab"});
@@ -128,7 +128,9 @@ async fn all_exchanges() -> Exchanges {
         for _ in 0..5 {
             match adapter.call(&call).await {
                 Err(error) if error.class == ErrorClass::Busy => cloud.skip(Span::from_secs(600)),
-                answer => return answer.unwrap_or_else(|e| panic!("{verb} {}: {e}", resource.id)),
+                response => {
+                    return response.unwrap_or_else(|e| panic!("{verb} {}: {e}", resource.id));
+                }
             }
         }
         panic!("{verb} {} is never done", resource.id);
@@ -167,7 +169,7 @@ async fn google_requests_and_answers_match_the_discovery_document() {
     };
     let exchanges = all_exchanges().await;
     let mut shapes = BTreeSet::new();
-    for (request, status, answer) in &exchanges {
+    for (request, status, response) in &exchanges {
         let query: Vec<_> = request.query.keys().map(String::as_str).collect();
         let path = request.path.strip_prefix("/v1/compute/v1/").unwrap();
         let sent = Exchange {
@@ -179,7 +181,7 @@ async fn google_requests_and_answers_match_the_discovery_document() {
         assert_eq!(document.request_mistakes(sent), Vec::<String>::new());
         if *status == 200 {
             let answered = Exchange {
-                body: answer,
+                body: response,
                 ..sent
             };
             assert_eq!(document.answer_mistakes(answered), Vec::<String>::new());

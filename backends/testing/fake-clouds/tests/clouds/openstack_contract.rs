@@ -121,8 +121,8 @@ async fn created_server() -> (Value, Value) {
             peers: PeerTable::default(),
             serial: None,
         };
-        let answer = adapter.call(&call).await;
-        assert!(matches!(answer, Ok(Reply::Exists(_))), "{answer:?}");
+        let response = adapter.call(&call).await;
+        assert!(matches!(response, Ok(Reply::Exists(_))), "{response:?}");
     }
     cloud.skip(Span::from_secs(600));
     let of = OpenStackApi::MACHINES;

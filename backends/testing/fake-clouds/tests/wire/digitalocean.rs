@@ -39,9 +39,9 @@ impl DigitalOceanWalk {
     /// Creates an object, sends an invalid request, reads and lists; returns the object's path.
     async fn check_object(&mut self, plural: &str, one: &str, body: Value, made: u16) -> String {
         let path = format!("/{plural}");
-        let answer = self.send("POST", &path, body, made).await;
+        let response = self.send("POST", &path, body, made).await;
         self.send("POST", &path, json!({}), 422).await;
-        let id = match &answer[one]["id"] {
+        let id = match &response[one]["id"] {
             Value::String(id) => id.clone(),
             id => id.to_string(),
         };

@@ -85,7 +85,7 @@ fn ask_ceph(store: &FakeObjects, words: &[String]) -> FakeProgram {
     if let Some(program) = store.programs.get("python3") {
         return program.clone();
     }
-    let answer = |command: Value| {
+    let response = |command: Value| {
         let ids = command["ids"].as_array().into_iter().flatten();
         let words = std::iter::once(&command["prefix"]).chain(ids);
         let words: Vec<_> = words.filter_map(Value::as_str).collect();
@@ -102,5 +102,5 @@ fn ask_ceph(store: &FakeObjects, words: &[String]) -> FakeProgram {
     };
     let commands = words.iter().filter(|word| word.starts_with('{'));
     let commands = commands.map(|text| serde_json::from_str(text).unwrap());
-    FakeProgram::Prints(commands.map(answer).collect())
+    FakeProgram::Prints(commands.map(response).collect())
 }

@@ -149,8 +149,10 @@ fn volumes_move_only_with_a_proof_that_follows_the_eviction() {
     let machine = ResourceId::new("shop/w/1");
     let planned = |state, powered_off| {
         let mut observed = Observation::as_desired(&desired(&manifest));
-        let silence = ApiError::new(ErrorClass::Retryable, "no ssh");
-        observed.machines.insert(machine.clone(), Err(silence));
+        let unreachability = ApiError::new(ErrorClass::Retryable, "no ssh");
+        observed
+            .machines
+            .insert(machine.clone(), Err(unreachability));
         let mut listed = observed.providers.values_mut().flatten().flatten();
         let listed = listed.find(|it| it.id == machine).unwrap();
         (listed.state, listed.powered_off) = (state, powered_off);

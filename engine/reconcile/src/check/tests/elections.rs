@@ -15,8 +15,8 @@ fn lose(observed: &mut Observation, machine: &ResourceId) {
     for listed in lists.flatten().filter(|listed| listed.id == *machine) {
         listed.state = MachineState::Error;
     }
-    let silent = ApiError::new(ErrorClass::Retryable, "no ssh");
-    observed.machines.insert(machine.clone(), Err(silent));
+    let unreachable = ApiError::new(ErrorClass::Retryable, "no ssh");
+    observed.machines.insert(machine.clone(), Err(unreachable));
     let lost = members(observed).iter_mut();
     lost.filter(|member| member.machine == *machine)
         .for_each(|member| member.healthy = false);
@@ -29,8 +29,8 @@ fn lose(observed: &mut Observation, machine: &ResourceId) {
 }
 
 fn is_blocked(plan: &Plan, resource: &ResourceId, why: &str) -> bool {
-    let mut held = plan.held.iter();
-    held.any(|held| held.resource == *resource && held.reason.contains(why))
+    let mut blocked = plan.held.iter();
+    blocked.any(|blocked| blocked.resource == *resource && blocked.reason.contains(why))
 }
 
 #[test]

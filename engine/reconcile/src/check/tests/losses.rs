@@ -65,7 +65,11 @@ fn plan_holds_control_planes_while_a_member_is_unhealthy() {
         .iter()
         .any(|step| step.kind == Kind::ControlPlane);
     assert!(!touched, "{:#?}", titles(&plan));
-    assert!(plan.held.iter().any(|held| held.reason.contains("healthy")));
+    assert!(
+        plan.held
+            .iter()
+            .any(|blocked| blocked.reason.contains("healthy"))
+    );
 }
 
 #[test]
@@ -97,7 +101,7 @@ fn plan_holds_resources_of_an_unreachable_provider() {
     assert!(
         plan.held
             .iter()
-            .any(|held| held.reason.contains("the API of aws")),
+            .any(|blocked| blocked.reason.contains("the API of aws")),
         "{:?}",
         plan.held
     );
@@ -129,7 +133,12 @@ fn plan_keeps_links_while_a_machine_cannot_be_removed() {
         [""; 0],
         "such a plan would be complete at once, again and again"
     );
-    assert!(stays.held.iter().any(|held| held.resource == stray.id));
+    assert!(
+        stays
+            .held
+            .iter()
+            .any(|blocked| blocked.resource == stray.id)
+    );
 }
 
 #[test]
@@ -138,8 +147,8 @@ fn silent_control_plane_keeps_its_data_while_the_cluster_does_not_answer() {
     let mut observed = built(&manifest);
     let error =
         quorate_model::call::ApiError::new(quorate_model::call::ErrorClass::Retryable, "no answer");
-    let silent = ["shop/control-gcp/1", "shop/lb-htz/1"].map(ResourceId::new);
-    for machine in &silent {
+    let unreachable = ["shop/control-gcp/1", "shop/lb-htz/1"].map(ResourceId::new);
+    for machine in &unreachable {
         observed
             .machines
             .insert(machine.clone(), Err(error.clone()));
@@ -151,8 +160,12 @@ fn silent_control_plane_keeps_its_data_while_the_cluster_does_not_answer() {
     observed.cluster = Some(Err(error));
     let plan = plan(&desired(&manifest), &observed);
     let deletes = |machine: &ResourceId| titles(&plan).contains(&format!("delete {machine}"));
-    assert_eq!(silent.each_ref().map(deletes), [false, true]);
-    assert!(plan.held.iter().any(|held| held.resource == silent[0]));
+    assert_eq!(unreachable.each_ref().map(deletes), [false, true]);
+    assert!(
+        plan.held
+            .iter()
+            .any(|blocked| blocked.resource == unreachable[0])
+    );
 }
 
 #[test]

@@ -231,8 +231,8 @@ fn lose(observed: &mut Observation, machine: &ResourceId, how: u8) {
             .revivals
             .insert(machine.clone(), Revival::Failed);
     }
-    let silent = ApiError::new(ErrorClass::Retryable, "no ssh");
-    observed.machines.insert(machine.clone(), Err(silent));
+    let unreachable = ApiError::new(ErrorClass::Retryable, "no ssh");
+    observed.machines.insert(machine.clone(), Err(unreachable));
     let Some(Ok(cluster)) = &mut observed.cluster else {
         return;
     };

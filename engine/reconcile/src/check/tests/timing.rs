@@ -65,8 +65,8 @@ fn joined_worker_is_held_with_the_right_reason() {
     let reasons = |observed: &Observation| -> Vec<_> {
         let plan = plan(&desired(&manifest), observed);
         let workers = plan.held.iter();
-        let workers = workers.filter(|held| held.resource.as_str().ends_with("/worker"));
-        workers.map(|held| held.reason.clone()).collect()
+        let workers = workers.filter(|blocked| blocked.resource.as_str().ends_with("/worker"));
+        workers.map(|blocked| blocked.reason.clone()).collect()
     };
     assert_eq!(
         reasons(&observed),

@@ -56,7 +56,7 @@ fn plan_upgrades_control_planes_one_by_one_then_workers() {
         assert!(
             plan.held
                 .iter()
-                .any(|held| held.reason.contains("the control plane runs"))
+                .any(|blocked| blocked.reason.contains("the control plane runs"))
         );
     }
 }

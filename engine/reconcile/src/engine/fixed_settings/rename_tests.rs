@@ -9,10 +9,10 @@ use quorate_model::graph::Desired;
 use quorate_model::topology::{Topology, TopologyInputs};
 use std::sync::Arc;
 
-fn preview(living: &Manifest, change: impl FnOnce(&mut Manifest)) -> Preview {
-    let topology = Topology::resolve(&Arc::new(living.clone()), &TopologyInputs::default());
+fn preview(running: &Manifest, change: impl FnOnce(&mut Manifest)) -> Preview {
+    let topology = Topology::resolve(&Arc::new(running.clone()), &TopologyInputs::default());
     let observed = Observation::as_desired(&Desired::of(Arc::new(topology.unwrap())));
-    let mut wanted = living.clone();
+    let mut wanted = running.clone();
     change(&mut wanted);
     Preview::of(&Arc::new(wanted), &observed).unwrap()
 }

@@ -79,12 +79,12 @@ pub(super) fn verdicts(
     cluster: &ClusterView,
     manifest: &Manifest,
 ) -> Verdicts {
-    let copies = DataGuard::of(cluster);
+    let data_guard = DataGuard::of(cluster);
     let mut candidates = candidates.to_vec();
     // Those whose time is running are judged again. One without copies goes first: nothing has to be moved.
     candidates.sort_by_key(|node| {
         let is_new = !idle.0.contains_key(&node.machine);
-        let has_volume_replicas = copies.volumes_on(&node.machine).next().is_some();
+        let has_volume_replicas = data_guard.volumes_on(&node.machine).next().is_some();
         (
             is_new,
             has_volume_replicas,
@@ -99,7 +99,7 @@ pub(super) fn verdicts(
             break;
         }
         let machine = node.machine.clone();
-        let data = copies.allow(&machine, Disruption::Evacuate, &manifest.spec.volumes);
+        let data = data_guard.allow(&machine, Disruption::Evacuate, &manifest.spec.volumes);
         let why = data.err().map(|refusal| refusal.to_string());
         let why = why.or_else(|| node.budgets.first().map(ToString::to_string));
         match why.or_else(|| why_pods_stay(forecast, &machine)) {

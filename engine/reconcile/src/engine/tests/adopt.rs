@@ -17,7 +17,7 @@ fn id(path: &str) -> ResourceId {
 
 /// A cluster adopted after its journal was lost. Its pool has grown before, so that the last
 /// machine has a mesh address which it would not get now.
-fn adopted(silent: &[&str]) -> (TestCluster, JournalState) {
+fn adopted(unreachable: &[&str]) -> (TestCluster, JournalState) {
     let grown = manifest(2, &HOSTS);
     let mut cluster = TestCluster::built(&manifest(1, &HOSTS));
     assert_eq!(
@@ -25,7 +25,7 @@ fn adopted(silent: &[&str]) -> (TestCluster, JournalState) {
         EngineExit::Converged
     );
     let before = JournalState::replay(&cluster.journal);
-    cluster.silent = silent.iter().map(|path| id(path)).collect();
+    cluster.silent = unreachable.iter().map(|path| id(path)).collect();
     cluster.journal = vec![JournalEntry::Initialised { uid: 7 }];
     let (engine, _) = cluster.run(&grown, Mode::Observe, None);
     cluster.journal.extend(engine.adopted_entries());

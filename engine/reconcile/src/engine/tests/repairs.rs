@@ -74,8 +74,8 @@ fn stopped_machine_stays_if_the_account_may_not_start_it() {
         panic!("the machine is off");
     };
     assert_eq!(cluster.mutations(), ["start shop/w/1"]);
-    let (held, reason) = &undone[0];
-    assert_eq!(held, "shop/w/1");
+    let (blocked, reason) = &undone[0];
+    assert_eq!(blocked, "shop/w/1");
     assert!(reason.detail.contains("powered off"), "{reason}");
 
     // It asks again every five minutes.

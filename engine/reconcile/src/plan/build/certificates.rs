@@ -45,10 +45,10 @@ impl PlanBuilder<'_> {
     /// How much is left of the certificates on a machine that answers.
     fn certificate_age(&self, machine: &ResourceId) -> Option<CertificateAge> {
         let report = self.observed.machines.get(machine)?.as_ref().ok()?;
-        let answers = *self.condition(machine) == MachineCondition::Fine;
+        let responses = *self.condition(machine) == MachineCondition::Fine;
         report
             .certificates
-            .filter(|_| answers)
+            .filter(|_| responses)
             .map(|certificates| certificates.age)
     }
 

@@ -19,14 +19,14 @@ impl PlanBuilder<'_> {
     /// The place of a machine among those that leave. What was begun is finished first, because the others wait
     /// for it. Primaries come last, so that each is switched only once.
     pub(super) fn leaving_rank(&self, machine: &ResourceId) -> u8 {
-        let Some(copies) = &self.data.copies else {
+        let Some(data_guard) = &self.data.copies else {
             return 0;
         };
-        let has = |state| copies.replicas_on(machine).any(|it| it.state == state);
-        let mut replicas = copies.replicas_on(machine);
+        let has = |state| data_guard.replicas_on(machine).any(|it| it.state == state);
+        let mut replicas = data_guard.replicas_on(machine);
         if !replicas.any(|replica| replica.state != ReplicaState::Retired) {
             2 * u8::from(has(ReplicaState::Retired))
-        } else if copies.is_drained(machine) {
+        } else if data_guard.is_drained(machine) {
             1
         } else {
             3 + u8::from(has(ReplicaState::Primary))
@@ -36,39 +36,45 @@ impl PlanBuilder<'_> {
     /// Why the replicas on a machine that leaves cannot move in this plan.
     pub(super) fn reason_not_to_move(
         &self,
-        copies: &DataGuard<'_>,
+        data_guard: &DataGuard<'_>,
         machine: &ResourceId,
     ) -> Option<String> {
-        let mut awaited = copies.awaited_machines(machine);
+        let mut awaited = data_guard.awaited_machines(machine);
         if let Some(other) = awaited.find(|other| self.desired.get(other).is_some()) {
             return Some(waits_for(other));
         }
         let consent = &self.desired.topology.manifest.spec.volumes;
-        let refusal = copies.allow(machine, Disruption::Retire, consent).err()?;
+        let refusal = data_guard
+            .allow(machine, Disruption::Retire, consent)
+            .err()?;
         let lacks_node = matches!(
             refusal,
             DataRefusal::Database(_, DatabaseRefusal::NoSuccessor(_))
         );
-        let lasts = !refusal.passes() || (lacks_node && !self.room_may_come(copies));
+        let lasts = !refusal.passes() || (lacks_node && !self.room_may_come(data_guard));
         lasts.then(|| refusal.with_way_out(machine))
     }
 
     /// Why a worker is not drained before another one, which was left drained with a replica of the same database.
     pub(super) fn reason_to_drain_later(&self, machine: &ResourceId) -> Option<String> {
-        let copies = self.data.copies.as_ref()?;
+        let data_guard = self.data.copies.as_ref()?;
         let is_control_plane = self.index.node(machine)?.control_plane;
-        let other = copies.drained_earlier(machine);
+        let other = data_guard.drained_earlier(machine);
         other.filter(|_| !is_control_plane).map(waits_for)
     }
 
     /// Whether a desired worker is about to take pods, or a replica that is on its way may change where the others fit.
-    fn room_may_come(&self, copies: &DataGuard<'_>) -> bool {
+    fn room_may_come(&self, data_guard: &DataGuard<'_>) -> bool {
         let arrives = |id: &ResourceId| {
             let node = self.index.node(id);
             !self.condition(id).is_blocked() && node.is_none_or(|it| !it.ready || it.drained)
         };
         let mut workers = self.desired.topology.with_role(Role::Worker);
-        let mut replicas = copies.data().databases.iter().flat_map(|it| &it.replicas);
+        let mut replicas = data_guard
+            .data()
+            .databases
+            .iter()
+            .flat_map(|it| &it.replicas);
         workers.any(|node| arrives(&node.id))
             || replicas.any(|it| it.state == ReplicaState::Retiring)
     }
@@ -77,16 +83,16 @@ impl PlanBuilder<'_> {
     /// their successors have caught up.
     pub(super) fn move_replicas(&mut self, machine: &ResourceId) -> Option<(StepRef, StepRef)> {
         let consent = &self.desired.topology.manifest.spec.volumes;
-        let copies = self.data.copies.as_ref();
-        let copies = copies
-            .filter(|copies| copies.has_replicas_to_move(machine, consent))?
+        let data_guard = self.data.copies.as_ref();
+        let data_guard = data_guard
+            .filter(|data_guard| data_guard.has_replicas_to_move(machine, consent))?
             .clone();
-        let names = database_names(&copies, machine);
+        let names = database_names(&data_guard, machine);
         let why = format!("its replica of {names} is replaced by one on another node");
-        let (first, retire) = self.retire(&copies, machine, &why);
+        let (first, retire) = self.retire(&data_guard, machine, &why);
         let why = "until the new replica has caught up";
         let wait = self.replica_step(Verb::Read, machine, why);
-        let takes = copy_duration(copies.volumes_on(machine).map(|it| it.bytes).sum());
+        let takes = copy_duration(data_guard.volumes_on(machine).map(|it| it.bytes).sum());
         self.draft
             .wait_for_data(wait, WaitCondition::Replicated, takes);
         self.draft.after(wait, retire);
@@ -96,12 +102,12 @@ impl PlanBuilder<'_> {
     /// Gives up replicas after a switchover, if one is needed. Returns the first step and the last.
     fn retire(
         &mut self,
-        copies: &DataGuard<'_>,
+        data_guard: &DataGuard<'_>,
         machine: &ResourceId,
         why: &str,
     ) -> (StepRef, StepRef) {
         let consent = &self.desired.topology.manifest.spec.volumes;
-        let switch = copies
+        let switch = data_guard
             .needs_switchover(machine, consent)
             .then(|| self.switch_over(machine));
         let retire = self.replica_step(Verb::Retire, machine, why);
@@ -112,19 +118,19 @@ impl PlanBuilder<'_> {
 
     /// Finishes giving up replicas on machines that are desired again. Their claims may be deleted already.
     pub(super) fn finish_retirements(&mut self) {
-        let Some(copies) = self.data.copies.clone() else {
+        let Some(data_guard) = self.data.copies.clone() else {
             return;
         };
         let consent = &self.desired.topology.manifest.spec.volumes;
         let topology = std::sync::Arc::clone(&self.desired.topology);
         for machine in topology.nodes.iter().map(|node| &node.id) {
-            let mut replicas = copies.replicas_on(machine);
+            let mut replicas = data_guard.replicas_on(machine);
             if !replicas.any(|it| it.state == ReplicaState::Retiring)
                 || *self.condition(machine) != MachineCondition::Fine
             {
                 continue;
             }
-            let refusal = copies.allow(machine, Disruption::Retire, consent).err();
+            let refusal = data_guard.allow(machine, Disruption::Retire, consent).err();
             match refusal.filter(|refusal| !refusal.passes()) {
                 Some(refusal) => {
                     let why = format!("its database replica is partly removed: {refusal}");
@@ -132,7 +138,7 @@ impl PlanBuilder<'_> {
                 }
                 None => {
                     let why = "an earlier plan started to remove its database replica";
-                    let (first, retire) = self.retire(&copies, machine, why);
+                    let (first, retire) = self.retire(&data_guard, machine, why);
                     self.take_turn(machine, Disruption::Retire, first, retire);
                 }
             }
@@ -143,7 +149,7 @@ impl PlanBuilder<'_> {
     /// planned it. Machines that leave have theirs already.
     pub(super) fn switch_primaries_away(&mut self) {
         let consent = &self.desired.topology.manifest.spec.volumes;
-        let Some(copies) = &self.data.copies else {
+        let Some(data_guard) = &self.data.copies else {
             return;
         };
         let interrupts = |step: &Step| {
@@ -159,7 +165,7 @@ impl PlanBuilder<'_> {
             let machine = step.resource.machine();
             if self.desired.get(&machine).is_some()
                 && !switched.contains(&machine)
-                && copies.needs_switchover(&machine, consent)
+                && data_guard.needs_switchover(&machine, consent)
             {
                 first.entry(machine).or_insert(at);
             }
@@ -181,8 +187,8 @@ impl PlanBuilder<'_> {
     }
 }
 
-fn database_names(copies: &DataGuard<'_>, machine: &ResourceId) -> String {
-    let names = copies.databases_on(machine).map(|it| it.name.clone());
+fn database_names(data_guard: &DataGuard<'_>, machine: &ResourceId) -> String {
+    let names = data_guard.databases_on(machine).map(|it| it.name.clone());
     quorate_manifest::text::list_names(&names.collect())
 }
 

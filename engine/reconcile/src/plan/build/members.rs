@@ -80,8 +80,8 @@ impl<'a> PlanBuilder<'a> {
     fn has_lost_its_data(&self, member: &MemberView) -> bool {
         let lacks = |kind| self.observed.installed(&member.machine, kind).is_none();
         let is_dead = member.started && !member.healthy;
-        let answers = self.observed.answers(&member.machine);
-        is_dead && answers && lacks(Kind::EtcdMember) && lacks(Kind::ControlPlane)
+        let responses = self.observed.answers(&member.machine);
+        is_dead && responses && lacks(Kind::EtcdMember) && lacks(Kind::ControlPlane)
     }
 
     pub(super) fn remove_member(&mut self, machine: &ResourceId, why: &str) -> StepRef {

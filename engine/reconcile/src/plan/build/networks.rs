@@ -161,11 +161,11 @@ mod tests {
         new.spec.providers[0].network_cidr = Some("10.77.0.0/16".parse().unwrap());
         let new = desired(&Arc::new(new));
         let mut observed = Observation::as_desired(&desired(&old));
-        let held = plan(&new, &observed);
-        assert_eq!(held.steps, []);
-        assert_eq!(held.held.len(), 1);
-        assert_eq!(held.held[0].resource.as_str(), "shop/network.a/fsn1");
-        let reason = &held.held[0].reason;
+        let blocked = plan(&new, &observed);
+        assert_eq!(blocked.steps, []);
+        assert_eq!(blocked.held.len(), 1);
+        assert_eq!(blocked.held[0].resource.as_str(), "shop/network.a/fsn1");
+        let reason = &blocked.held[0].reason;
         assert!(reason.contains("10.0.0.0/24") && reason.contains("10.77.0.0/24"));
 
         // So does that of a region with more machines than it has addresses for.
@@ -173,9 +173,12 @@ mod tests {
             ("cp", "a", 1, &["control-plane"]),
             ("w", "a", 251, &["worker"]),
         ]);
-        let held = plan(&desired(&large), &observed).held;
-        assert_eq!(held.len(), 1);
-        assert!(held[0].reason.contains("for 251 machines"), "{held:?}");
+        let blocked = plan(&desired(&large), &observed).held;
+        assert_eq!(blocked.len(), 1);
+        assert!(
+            blocked[0].reason.contains("for 251 machines"),
+            "{blocked:?}"
+        );
 
         // Of a deleted network something may be left: then it is created again.
         let list = observed.providers.get_mut("a").unwrap().as_mut().unwrap();

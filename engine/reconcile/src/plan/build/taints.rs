@@ -50,7 +50,7 @@ impl PlanBuilder<'_> {
         let joins_first = !control_planes.any(|node| due.contains_key(&node.id));
         let joining = self.joining_workers().iter().filter(|_| joins_first);
         let mut blocked = room::stranded_pods(view, topology, &due, joining);
-        let copies = DataGuard::of(cluster);
+        let data_guard = DataGuard::of(cluster);
         for node in &view.nodes {
             let Some((machine, taints)) =
                 node.machine.as_ref().and_then(|it| due.get_key_value(it))
@@ -58,7 +58,7 @@ impl PlanBuilder<'_> {
                 continue;
             };
             let pods = TaintedPods { view, node, taints };
-            let why = pods.storage_refusal(&copies, machine);
+            let why = pods.storage_refusal(&data_guard, machine);
             let why = why.or_else(|| pods.critical_daemon());
             let why = why.or_else(|| self.reason_not_to_drain(machine));
             blocked.extend(why.map(|why| (machine.clone(), why)));
@@ -111,8 +111,8 @@ impl TaintedPods<'_> {
 
     /// Unlike a drain, a taint ends the storage's pods on the node for good. Neither the copies there nor the
     /// volumes of the pods that stay would work afterwards.
-    fn storage_refusal(&self, copies: &DataGuard<'_>, machine: &ResourceId) -> Option<String> {
-        let data = copies.data();
+    fn storage_refusal(&self, data_guard: &DataGuard<'_>, machine: &ResourceId) -> Option<String> {
+        let data = data_guard.data();
         data.node(machine)?;
         let is_tied = |pod: &PodTemplate| {
             StoragePod::of(pod).is_some_and(|it| it.is_tied_to_node() || pod.is_daemon)
@@ -121,7 +121,7 @@ impl TaintedPods<'_> {
         if own.peek().is_some() && own.all(|(_, pod)| !pod.is_evicted_by(self.taints)) {
             return None;
         }
-        let volumes = copies.volumes_on(machine);
+        let volumes = data_guard.volumes_on(machine);
         let volumes = volumes.filter(|volume| volume.system != VolumeSystem::Local);
         let volumes: BTreeSet<_> = volumes.flat_map(describe_volume).collect();
         let harm = if !volumes.is_empty() {

@@ -128,8 +128,8 @@ fn old_machine_waits_for_a_pool_of_another_name() {
     observed.providers.insert("b".to_owned(), Err(error));
     let plan = planned(&new, &observed);
     assert_eq!(titles(&plan), Vec::<String>::new());
-    let mut held = plan.held.iter();
-    assert!(held.any(|held| held.resource.as_str() == "shop/lb/1"));
+    let mut blocked = plan.held.iter();
+    assert!(blocked.any(|blocked| blocked.resource.as_str() == "shop/lb/1"));
 }
 
 #[test]
@@ -165,12 +165,12 @@ fn old_worker_stays_while_its_successor_is_silent_and_has_never_joined() {
     let upgraded = built(&with_other_machines(&pools(4)));
     // w/3 has joined in the place of w/1. w/4 was prepared, and has fallen silent before it could join.
     let ids = ["shop/w/1", "shop/w/3", "shop/w/4"].map(quorate_model::resource::ResourceId::new);
-    let [old, joined, silent] = &ids;
+    let [old, joined, unreachable] = &ids;
     let kept = |id: &_| id != old;
     let listed = upgraded
         .listed()
         .map(|(_, it)| it)
-        .filter(|it| it.id == *joined || it.id == *silent);
+        .filter(|it| it.id == *joined || it.id == *unreachable);
     let list = observed.providers.get_mut("a").unwrap().as_mut().unwrap();
     list.retain(|it| kept(&it.id));
     list.extend(listed.cloned());
@@ -186,17 +186,17 @@ fn old_worker_stays_while_its_successor_is_silent_and_has_never_joined() {
         &mut observed.history.created,
     ] {
         known.remove(old);
-        known.extend([joined.clone(), silent.clone()]);
+        known.extend([joined.clone(), unreachable.clone()]);
     }
     let plan = planned(&new, &observed);
     assert!(!titles(&plan).contains(&"delete shop/w/2".to_owned()));
-    let held = plan
+    let blocked = plan
         .held
         .iter()
         .find(|it| it.resource.as_str() == "shop/w/2");
     assert!(
-        held.unwrap().reason.contains("its replacement machine"),
-        "{held:?}"
+        blocked.unwrap().reason.contains("its replacement machine"),
+        "{blocked:?}"
     );
 }
 
@@ -265,8 +265,8 @@ fn old_names_stay_while_new_ones_cannot_be_created() {
     observed.providers.insert("names".to_owned(), Err(error));
     let plan = planned(&with_other_name_servers(&old), &observed);
     assert_eq!(titles(&plan), Vec::<String>::new());
-    let mut held = plan.held.iter();
-    assert!(held.any(|held| held.resource.as_str() == "shop/dns.cf/shop.example.com"));
+    let mut blocked = plan.held.iter();
+    assert!(blocked.any(|blocked| blocked.resource.as_str() == "shop/dns.cf/shop.example.com"));
 }
 
 #[test]
@@ -287,9 +287,9 @@ fn moved_names_and_their_load_balancers_stay_until_the_zone_is_delegated() {
         !begins("delete shop/dns.cf/") && !begins("delete shop/lb-"),
         "{steps:#?}"
     );
-    for held in ["shop/dns.cf/www.example.com", "shop/lb-htz/1"] {
+    for blocked in ["shop/dns.cf/www.example.com", "shop/lb-htz/1"] {
         let mut all = plan.held.iter();
-        assert!(all.any(|it| it.resource.as_str() == held), "{held}");
+        assert!(all.any(|it| it.resource.as_str() == blocked), "{blocked}");
     }
     // Without names there is nobody to lead elsewhere.
     let mut none = old.clone();
@@ -328,9 +328,12 @@ fn name_does_not_move_to_another_zone_of_its_provider() {
     let plan = planned(&new, &built(&old));
     assert_eq!(titles(&plan), Vec::<String>::new());
     assert_eq!(plan.held.len(), 1);
-    let held = &plan.held[0];
-    assert_eq!(held.resource.as_str(), "shop/dns.cf/api.shop.example.com");
-    assert!(held.reason.contains("in the zone example.com"));
+    let blocked = &plan.held[0];
+    assert_eq!(
+        blocked.resource.as_str(),
+        "shop/dns.cf/api.shop.example.com"
+    );
+    assert!(blocked.reason.contains("in the zone example.com"));
 }
 
 #[test]
@@ -381,7 +384,7 @@ fn no_cluster_is_initialised_while_the_machine_that_has_begun_does_not_answer() 
     let plan = planned(&manifest, &observed);
     assert_eq!(titles(&plan), [""; 0]);
     assert!(
-        plan.held.iter().any(|held| held.resource == first),
+        plan.held.iter().any(|blocked| blocked.resource == first),
         "{:?}",
         plan.held
     );

@@ -199,8 +199,8 @@ impl PlanBuilder<'_> {
                 && !condition.is_blocked()
                 && self.installed(condition, &node.id, Kind::Host).is_none()
             {
-                let held = MachineCondition::Held(refusal.clone());
-                self.conditions.insert(node.id.clone(), held);
+                let blocked = MachineCondition::Held(refusal.clone());
+                self.conditions.insert(node.id.clone(), blocked);
             }
         }
     }

@@ -111,12 +111,12 @@ pub(super) fn reason_to_keep_replicas(
     node: &Node,
     observed: &Observation,
     index: &ObservationIndex<'_>,
-    copies: Option<&DataGuard<'_>>,
+    data_guard: Option<&DataGuard<'_>>,
 ) -> Option<String> {
     let spec = &desired.topology.manifest.spec;
     let consent = &spec.volumes;
     let exists = index.is_listed(&node.id);
-    let Some(copies) = copies else {
+    let Some(data_guard) = data_guard else {
         let history = &observed.history;
         if !history.initialised || !node.has_role(Role::Worker) {
             return None;
@@ -136,11 +136,11 @@ pub(super) fn reason_to_keep_replicas(
         true => Disruption::Destroy,
         false => Disruption::Forget,
     };
-    match copies.allow(&node.id, disruption, consent) {
+    match data_guard.allow(&node.id, disruption, consent) {
         Ok(_) => None,
         // Rook's operator may need the new machine before Ceph can be read again.
         Err(DataRefusal::Unread(_))
-            if !exists && copies.data().engine == Some(StorageEngine::RookCeph) =>
+            if !exists && data_guard.data().engine == Some(StorageEngine::RookCeph) =>
         {
             None
         }
@@ -160,7 +160,7 @@ pub(super) fn limit_repairs(
     desired: &Desired,
     observed: &Observation,
     index: &ObservationIndex<'_>,
-    copies: Option<&DataGuard<'_>>,
+    data_guard: Option<&DataGuard<'_>>,
     conditions: &mut BTreeMap<ResourceId, MachineCondition>,
 ) {
     let most = desired.topology.manifest.spec.repair.max_concurrent as usize;
@@ -179,7 +179,8 @@ pub(super) fn limit_repairs(
     let mut with_data: Option<&ResourceId> = None;
     for (rank, _, node) in broken {
         let has_data = rank == 0
-            && copies.is_some_and(|copies| copies.is_concerned(&node.id, Disruption::Destroy));
+            && data_guard
+                .is_some_and(|data_guard| data_guard.is_concerned(&node.id, Disruption::Destroy));
         let counts = observed.history.prepared.contains(&node.id) && !is_spot(desired, node);
         let why = match with_data {
             Some(first) if has_data => {

@@ -116,8 +116,9 @@ impl<'a> CephCommand<'a> {
             .exec(command)
             .await
             .map_err(|why| failed(&why.detail))?;
-        let mut answers = serde_json::Deserializer::from_slice(&output).into_iter::<CephResponse>();
-        let answer = |question: &Question| match answers.next() {
+        let mut responses =
+            serde_json::Deserializer::from_slice(&output).into_iter::<CephResponse>();
+        let answer = |question: &Question| match responses.next() {
             Some(Ok(answer)) => {
                 let prefix = question.command["prefix"].as_str().unwrap_or_default();
                 let prefix = prefix.to_owned();

@@ -56,12 +56,12 @@ impl Osds {
         let whole = whole.filter(|osd| is_whole(**osd)).count() as u32;
         // Too few shards are worth nothing without the others.
         let is_enough = pool.is_replicated() || whole >= pool.min_size;
-        let copy = |osd: &i64| match (self.up.contains(osd), is_whole(*osd)) {
+        let replica = |osd: &i64| match (self.up.contains(osd), is_whole(*osd)) {
             (true, true) if is_enough => (*osd, VolumeReplicaState::Good),
             (true, false) => (*osd, VolumeReplicaState::Rebuilding),
             (true, true) | (false, _) => unknown(osd),
         };
-        let mut copies: Vec<_> = group.acting.iter().chain(&group.up).map(copy).collect();
+        let mut copies: Vec<_> = group.acting.iter().chain(&group.up).map(replica).collect();
         // Ceph does not say which of the OSDs that are down have the missing copies.
         if whole < pool.size {
             copies.extend(self.down.iter().map(unknown));

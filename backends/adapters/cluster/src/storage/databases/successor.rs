@@ -91,14 +91,14 @@ pub(super) struct Scheduler<'a> {
 
 impl<'a> Scheduler<'a> {
     pub(super) fn new(
-        answers: &'a PlacementAnswers,
+        responses: &'a PlacementAnswers,
         nodes: &'a [Node],
         pods: &[Pod],
         volumes: &'a [PersistentVolume],
     ) -> Result<Self, ReadError> {
         let mut objects = Objects::default();
-        let related = answers.classes.iter().map(json);
-        for text in related.chain(answers.namespaces.iter().map(json)) {
+        let related = responses.classes.iter().map(json);
+        for text in related.chain(responses.namespaces.iter().map(json)) {
             objects.read(&mut text.as_slice())?;
         }
         let (mut cluster, mut by_name) = (Cluster::default(), BTreeMap::new());
@@ -125,7 +125,7 @@ impl<'a> Scheduler<'a> {
         Ok(Self {
             cluster,
             objects,
-            classes: &answers.classes,
+            classes: &responses.classes,
             nodes: by_name,
             bound,
             free: volumes.iter().filter(|it| is_available(it)).collect(),

@@ -38,20 +38,20 @@ pub(super) struct DatabaseReplica<'a> {
 impl<'a> Databases<'a> {
     /// `local` are the volumes on the disk of a node.
     pub(in crate::storage) fn new(
-        answers: &'a DatabaseAnswers,
+        responses: &'a DatabaseAnswers,
         places: &Places<'a>,
         pods: &'a [Pod],
         volumes: &'a [PersistentVolume],
         local: &[VolumeView],
     ) -> Self {
-        if answers.workloads.is_empty() {
+        if responses.workloads.is_empty() {
             return Self(Vec::new());
         }
-        let mut scheduler = Scheduler::new(&answers.placement, places.nodes, pods, volumes);
+        let mut scheduler = Scheduler::new(&responses.placement, places.nodes, pods, volumes);
         let has_operator = pods.iter().any(cnpg::is_working_operator);
         let marks = retirements(places.nodes, volumes);
         let mut found = Vec::new();
-        for workload in &answers.workloads {
+        for workload in &responses.workloads {
             let metadata = workload.metadata();
             let near = (pods.iter()).filter(|pod| pod.metadata.namespace == metadata.namespace);
             let near: Vec<_> = near.collect();
@@ -62,7 +62,7 @@ impl<'a> Databases<'a> {
                 description: workload.describe(&own, has_operator),
                 replicas: Vec::new(),
             };
-            let mut claims = workload.claims(&answers.claims);
+            let mut claims = workload.claims(&responses.claims);
             let pod_of = |name: &str| own.iter().copied().find(|pod| pod.name_any() == name);
             for (mark, is_cordoned) in &marks {
                 if Some(&mark.owner) == metadata.uid.as_ref() {

@@ -141,8 +141,8 @@ impl Lab {
         self.ceph_says("pg ls", json!({"pg_ready": true, "pg_stats": groups}));
     }
 
-    pub(super) fn ceph_says(&self, command: &str, answer: Value) {
-        self.ceph_does(command, FakeProgram::Prints(answer.to_string()));
+    pub(super) fn ceph_says(&self, command: &str, response: Value) {
+        self.ceph_does(command, FakeProgram::Prints(response.to_string()));
     }
 
     pub(super) fn ceph_does(&self, command: &str, program: FakeProgram) {

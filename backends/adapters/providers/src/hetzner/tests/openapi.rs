@@ -118,8 +118,8 @@ fn recorded_answers_are_read() {
         assert!(whole.is_ok(), "{name}: {whole:?}");
     };
     let each = |of: ApiCollection, name: &str| {
-        let answer = fixture(name);
-        let all = answer[of.many].as_array().unwrap();
+        let response = fixture(name);
+        let all = response[of.many].as_array().unwrap();
         assert!(!all.is_empty(), "{name}");
         all.iter().for_each(|value| check(of, name, value));
     };

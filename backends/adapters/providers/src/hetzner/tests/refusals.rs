@@ -73,10 +73,10 @@ async fn create_reports_an_action_that_failed_at_once() {
     let action = json!({"command": "create_server", "status": "error", "error": error});
     project.create_all(&adapter).await;
     project.with(|store| {
-        let answer = json!({"server": {}, "action": action, "next_actions": []});
+        let response = json!({"server": {}, "action": action, "next_actions": []});
         store
             .refusals
-            .insert("POST /servers".to_owned(), (201, answer));
+            .insert("POST /servers".to_owned(), (201, response));
     });
     let made = adapter.call(&call(Verb::Create, &machine(2))).await;
     assert_eq!(class(&made), ErrorClass::Capacity);
@@ -86,14 +86,14 @@ async fn create_reports_an_action_that_failed_at_once() {
 async fn an_unreadable_answer_has_an_unknown_outcome() {
     let project = FakeProject::start().await;
     let adapter = project.adapter(1);
-    for answer in [
+    for response in [
         json!({}),
         json!({"network": {"id": 5, "name": "x", "ip_range": "y"}}),
     ] {
         project.with(|store| {
             store
                 .refusals
-                .insert("POST /networks".to_owned(), (201, answer));
+                .insert("POST /networks".to_owned(), (201, response));
         });
         let made = adapter
             .call(&call(Verb::Create, &network("10.0.0.0/24")))

@@ -253,15 +253,15 @@ async fn a_container_boots_again_with_its_files_and_its_address() {
         for words in by_hand {
             virsh(&[*words, &[name.as_str()]].concat());
         }
-        let answer = ask(&libvirt, verb, &one).await;
+        let response = ask(&libvirt, verb, &one).await;
         let inside = found_inside(&root).await;
-        seen.push((answer, inside, ask(&libvirt, Verb::Await, &one).await));
+        seen.push((response, inside, ask(&libvirt, Verb::Await, &one).await));
     }
     let data = fs::read_to_string(root.join("data"));
     remove(&libvirt, &[&one, &fw, &net]).await;
     let address = format!("inet {}/24", before.address.unwrap());
-    for (case, (answer, inside, shown)) in cases.iter().zip(seen) {
-        assert_eq!(answer, Ok(Reply::Done), "{case:?}");
+    for (case, (response, inside, shown)) in cases.iter().zip(seen) {
+        assert_eq!(response, Ok(Reply::Done), "{case:?}");
         assert!(inside.contains(&address), "{case:?}: {inside}");
         assert_eq!(shown, Ok(Reply::Exists(before.clone())), "{case:?}");
     }

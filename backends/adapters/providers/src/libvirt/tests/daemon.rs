@@ -90,7 +90,7 @@ async fn serve(mut stream: UnixStream, state: Arc<Mutex<DaemonState>>) {
         assert!(rest.len() >= HEADER_BYTES - 4);
         let call = RpcMessage::decode(&rest).unwrap().expect("a call");
         assert_eq!(call.kind, MessageType::Call);
-        let answer = {
+        let response = {
             let mut state = state.lock().unwrap();
             if state.mute {
                 state.ignored += 1;
@@ -109,7 +109,7 @@ async fn serve(mut stream: UnixStream, state: Arc<Mutex<DaemonState>>) {
                 None => state.carry_out(&call),
             }
         };
-        let (status, payload) = match answer {
+        let (status, payload) = match response {
             Ok(payload) => (MessageStatus::Ok, payload.done()),
             Err(error) => (MessageStatus::Error, error.encode()),
         };

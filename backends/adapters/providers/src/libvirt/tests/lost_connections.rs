@@ -177,7 +177,7 @@ async fn a_new_connection_replaces_one_that_stopped_answering() {
     };
     // The caller gives up after the request was sent.
     tokio::select! {
-        answer = ask(&libvirt, Verb::Await, net) => panic!("{answer:?}"),
+        response = ask(&libvirt, Verb::Await, net) => panic!("{response:?}"),
         () = heard => {}
     }
     daemon.state.lock().unwrap().mute = false;

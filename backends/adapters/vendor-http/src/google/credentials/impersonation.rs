@@ -62,8 +62,8 @@ impl Impersonation {
             ..HttpRequest::change(Method::POST, "")
         };
         let client = secret_client(&self.url, vec![own], self.timeouts)?;
-        let answer = client.send(request).await?.body;
-        let token = answer["accessToken"].as_str().ok_or_else(|| {
+        let response = client.send(request).await?.body;
+        let token = response["accessToken"].as_str().ok_or_else(|| {
             let detail = "Google's IAM service returned no token";
             ApiError::new(ErrorClass::Invalid, detail)
         })?;

@@ -188,8 +188,8 @@ impl SharedLog {
                 let beat = beat.to_string();
                 loop {
                     let sent = clock();
-                    let answer = requests.put(&key, beat.as_bytes()).await;
-                    let renewed = answer.is_ok() && lease.renew(sent);
+                    let response = requests.put(&key, beat.as_bytes()).await;
+                    let renewed = response.is_ok() && lease.renew(sent);
                     if !lease.is_valid() {
                         return;
                     }

@@ -43,7 +43,7 @@ fn holder(name: &str) -> LockHolder {
 
 /// Does a job in a cloud. The request was allowed, but takes effect a little later.
 async fn act(world: &SharedWorld, term: u64, job: usize) {
-    let (answer, answered) = oneshot::channel();
+    let (response, answered) = oneshot::channel();
     let (world, delay) = (world.clone(), world.pick(SLOWEST_ACT_MS));
     tokio::spawn(async move {
         sleep(delay).await;
@@ -54,7 +54,7 @@ async fn act(world: &SharedWorld, term: u64, job: usize) {
             "term {term} acts while term {working} works"
         );
         assert!(world.done.insert(job), "job {job} is done twice");
-        let _sender_is_gone = answer.send(());
+        let _sender_is_gone = response.send(());
     });
     answered.await.expect("it is answered");
 }

@@ -12,8 +12,8 @@ fn a_missing_or_wrong_token_is_refused() {
         ..FakeCloudSettings::new(crate::CloudVendor::Hetzner)
     });
     let mut ask = |path: &str, bearer: Option<&str>| {
-        let answer = project.raw("GET", path, bearer, Vec::new());
-        (answer.status, answer.body.unwrap_or_default())
+        let response = project.raw("GET", path, bearer, Vec::new());
+        (response.status, response.body.unwrap_or_default())
     };
     let refused = |message: &str| json!({"error": {"code": "unauthorized", "details": null, "message": message}});
     assert_eq!(ask("/servers", None), (401, refused("token is required")));
@@ -63,17 +63,17 @@ fn create_server_names_the_invalid_field() {
     ];
     let mut project = VendorTestAccount::new();
     for (body, field) in cases {
-        let (status, answer) = project.ask("POST", "/servers", &body);
-        assert_eq!((status, code(&answer)), (422, "invalid_input"), "{body}");
+        let (status, response) = project.ask("POST", "/servers", &body);
+        assert_eq!((status, code(&response)), (422, "invalid_input"), "{body}");
         assert_eq!(
-            answer["error"]["details"]["fields"][0]["name"], field,
+            response["error"]["details"]["fields"][0]["name"], field,
             "{body}"
         );
     }
     project.make("/servers", &with("user_data", json!("x".repeat(32 * 1024))));
-    let answer = project.raw("POST", "/servers", Some("t"), b"{".to_vec());
-    let body = answer.body.unwrap_or_default();
-    assert_eq!((answer.status, code(&body)), (400, "json_error"));
+    let response = project.raw("POST", "/servers", Some("t"), b"{".to_vec());
+    let body = response.body.unwrap_or_default();
+    assert_eq!((response.status, code(&body)), (400, "json_error"));
 }
 
 #[test]
@@ -102,17 +102,17 @@ fn missing_objects_are_not_found() {
         ("POST", "/servers", with("volumes", json!([1]))),
     ];
     for (method, path, body) in cases {
-        let (status, answer) = project.ask(method, path, &body);
+        let (status, response) = project.ask(method, path, &body);
         assert_eq!(
-            (status, code(&answer)),
+            (status, code(&response)),
             (404, "not_found"),
             "{method} {path} {body}"
         );
     }
-    let (status, answer) = project.ask("PATCH", "/servers", &Value::Null);
-    assert_eq!((status, code(&answer)), (405, "method_not_allowed"));
-    let (status, answer) = project.ask("GET", "/actions", &Value::Null);
-    assert_eq!((status, code(&answer)), (410, "deprecated_api_endpoint"));
+    let (status, response) = project.ask("PATCH", "/servers", &Value::Null);
+    assert_eq!((status, code(&response)), (405, "method_not_allowed"));
+    let (status, response) = project.ask("GET", "/actions", &Value::Null);
+    assert_eq!((status, code(&response)), (410, "deprecated_api_endpoint"));
     assert!(
         project.cloud.things(project.now).is_empty(),
         "nothing was created"
@@ -135,13 +135,17 @@ fn create_refuses_a_taken_name() {
     ];
     for (path, body) in bodies {
         project.make(path, &body);
-        let (status, answer) = project.ask("POST", path, &body);
-        assert_eq!((status, code(&answer)), (409, "uniqueness_error"), "{path}");
+        let (status, response) = project.ask("POST", path, &body);
+        assert_eq!(
+            (status, code(&response)),
+            (409, "uniqueness_error"),
+            "{path}"
+        );
     }
     let same = json!({"name": "y", "public_key": KEY});
-    let (status, answer) = project.ask("POST", "/ssh_keys", &same);
+    let (status, response) = project.ask("POST", "/ssh_keys", &same);
     assert_eq!(
-        (status, code(&answer)),
+        (status, code(&response)),
         (409, "uniqueness_error"),
         "another name, the same key"
     );
@@ -187,8 +191,8 @@ fn create_network_refuses_invalid_ranges() {
             {"type": "cloud", "network_zone": "mars"}]}),
     ];
     for body in wrong {
-        let (status, answer) = project.ask("POST", "/networks", &body);
-        assert_eq!((status, code(&answer)), (422, "invalid_input"), "{body}");
+        let (status, response) = project.ask("POST", "/networks", &body);
+        assert_eq!((status, code(&response)), (422, "invalid_input"), "{body}");
     }
 }
 
@@ -204,9 +208,9 @@ fn network_actions_run_one_at_a_time() {
     let subnet = json!({"type": "cloud", "network_zone": "us-east"});
     assert_eq!(act(&mut project, "add_subnet", subnet.clone()), 201);
     let path = format!("/networks/{network}/actions/add_subnet");
-    let (status, answer) = project.ask("POST", &path, &subnet);
+    let (status, response) = project.ask("POST", &path, &subnet);
     assert_eq!(
-        (status, code(&answer)),
+        (status, code(&response)),
         (409, "conflict"),
         "one change at a time"
     );
@@ -248,8 +252,8 @@ fn network_actions_run_one_at_a_time() {
         201
     );
     project.wait(5);
-    let (status, answer) = project.ask("DELETE", &format!("/networks/{network}"), &Value::Null);
-    assert_eq!((status, code(&answer)), (423, "protected"));
+    let (status, response) = project.ask("DELETE", &format!("/networks/{network}"), &Value::Null);
+    assert_eq!((status, code(&response)), (423, "protected"));
 }
 
 #[test]
@@ -274,8 +278,8 @@ fn create_firewall_refuses_invalid_rules() {
         let mut rule = good.clone();
         rule[field] = value;
         let body = json!({"name": "fw", "rules": [rule]});
-        let (status, answer) = project.ask("POST", "/firewalls", &body);
-        assert_eq!((status, code(&answer)), (422, "invalid_input"), "{body}");
+        let (status, response) = project.ask("POST", "/firewalls", &body);
+        assert_eq!((status, code(&response)), (422, "invalid_input"), "{body}");
     }
     let many = vec![good.clone(); 51];
     let (status, _) = project.ask("POST", "/firewalls", &json!({"name": "fw", "rules": many}));
@@ -299,10 +303,10 @@ fn a_placement_group_holds_ten_servers() {
     for nth in 0..=10 {
         let mut body = server(&format!("s{nth}"));
         body["placement_group"] = json!(group);
-        let (status, answer) = project.ask("POST", "/servers", &body);
+        let (status, response) = project.ask("POST", "/servers", &body);
         match nth {
-            10 => assert_eq!((status, code(&answer)), (422, "placement_error")),
-            _ => assert_eq!(status, 201, "{answer}"),
+            10 => assert_eq!((status, code(&response)), (422, "placement_error")),
+            _ => assert_eq!(status, 201, "{response}"),
         }
     }
 }

@@ -184,8 +184,8 @@ fn authorities_wait_for_every_node_and_for_other_changes() {
         change(&mut observed);
         let plan = planned(&manifest, &observed);
         assert_eq!(taken(&plan), []);
-        let held = plan.held.first();
-        held.map(|held| format!("{}: {}", held.resource, held.reason))
+        let blocked = plan.held.first();
+        blocked.map(|blocked| format!("{}: {}", blocked.resource, blocked.reason))
     };
     let wait = |why: &str| Some(format!("shop/certificate-authorities: {why}"));
     assert_eq!(

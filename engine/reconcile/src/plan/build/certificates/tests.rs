@@ -109,7 +109,7 @@ fn only_ended_certificates_are_renewed_without_the_cluster() {
     let plan = planned(&manifest, &observed);
     assert_renews(&plan, &[1, 3]);
     let due = control_plane(2).certificates();
-    assert!(plan.held.iter().any(|held| held.resource == due));
+    assert!(plan.held.iter().any(|blocked| blocked.resource == due));
 }
 
 #[test]

@@ -67,7 +67,7 @@ fn titles(plan: &Plan) -> Vec<String> {
 fn later(plan: &Plan) -> Vec<(&str, &str)> {
     let later = plan.later.iter();
     later
-        .map(|held| (held.resource.as_str(), held.reason.as_str()))
+        .map(|blocked| (blocked.resource.as_str(), blocked.reason.as_str()))
         .collect()
 }
 

@@ -17,12 +17,12 @@ fn assert_helps(
     let mut new = old.clone();
     mistake(&mut new);
     let before = planned(&new, observed);
-    let held = before.held.iter().find(|it| it.reason.contains(words));
-    let held = held.unwrap_or_else(|| panic!("{words}: {:#?}", before.held));
+    let blocked = before.held.iter().find(|it| it.reason.contains(words));
+    let blocked = blocked.unwrap_or_else(|| panic!("{words}: {:#?}", before.held));
     follow(&mut new);
     let after = planned(&new, observed);
     let mut left = after.held.iter();
-    let left = left.find(|it| it.resource == held.resource || it.reason == held.reason);
+    let left = left.find(|it| it.resource == blocked.resource || it.reason == blocked.reason);
     assert_eq!(left, None, "{words}");
     assert!(!after.is_empty(), "{words}");
 }
@@ -128,9 +128,12 @@ fn hosts_that_were_prepared_at_one_address_are_not_told_to_swap_numbers() {
     add_host_at_same_address(&mut old);
     let observed = built(&old);
     for new in [old, three_clouds()] {
-        let held = planned(&new, &observed).held;
-        let says = |words: &str| held.iter().any(|it| it.reason.contains(words));
-        assert!(says("its own `address`") && !says("`number:"), "{held:#?}");
+        let blocked = planned(&new, &observed).held;
+        let says = |words: &str| blocked.iter().any(|it| it.reason.contains(words));
+        assert!(
+            says("its own `address`") && !says("`number:"),
+            "{blocked:#?}"
+        );
     }
 }
 

@@ -13,8 +13,8 @@ pub(super) fn view(observed: &mut Observation) -> &mut ClusterView {
 /// The machine does not answer, and its node is not ready. No state: its provider does not list it.
 pub(super) fn break_machine(observed: &mut Observation, name: &str, state: Option<MachineState>) {
     let machine = ResourceId::new(format!("shop/{name}"));
-    let silent = ApiError::new(ErrorClass::Retryable, "no ssh");
-    observed.machines.insert(machine.clone(), Err(silent));
+    let unreachable = ApiError::new(ErrorClass::Retryable, "no ssh");
+    observed.machines.insert(machine.clone(), Err(unreachable));
     for list in observed.providers.values_mut().flatten() {
         list.retain(|listed| listed.id != machine || state.is_some());
         for listed in list.iter_mut().filter(|listed| listed.id == machine) {

@@ -80,13 +80,13 @@ fn silent_leader_hands_over_before_its_member_is_removed() {
     let old = small_manifest(&[pool("one", "a"), pool("two", "b"), pool("old", "c")]);
     let new = small_manifest(&[pool("one", "a"), pool("two", "b"), pool("new", "c")]);
     let mut observed = built(&old);
-    let silent = ResourceId::new("shop/old/1");
+    let unreachable = ResourceId::new("shop/old/1");
     let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
     for member in &mut cluster.members {
-        member.leader = member.machine == silent;
+        member.leader = member.machine == unreachable;
     }
     let error = ApiError::new(ErrorClass::Retryable, "it does not answer");
-    observed.machines.insert(silent, Err(error));
+    observed.machines.insert(unreachable, Err(error));
     let plan = planned(&new, &observed);
     let leaves = "remove-member shop/old/1/etcd";
     assert_requires(&plan, leaves, "move-leader shop/old/1/etcd");
@@ -238,9 +238,10 @@ fn last_worker_that_works_is_neither_upgraded_nor_removed() {
     for new in [with_version(&old, "1.35.3"), smaller] {
         let plan = planned(&new, &observed);
         assert_eq!(drains(&plan), [""; 0]);
-        let mut held = plan.held.iter();
-        assert!(held.any(|held| {
-            held.reason
+        let mut blocked = plan.held.iter();
+        assert!(blocked.any(|blocked| {
+            blocked
+                .reason
                 .contains("another worker node can take its pods")
         }));
     }

@@ -103,11 +103,11 @@ fn lost_member_is_not_added_again_beside_a_learner_that_does_not_answer() {
 /// A plan that gives all control planes new machines at provider `b`, while `old/2` is silent.
 fn plan_with_silent_member(count: u32, change: impl Fn(&mut Observation, &ResourceId)) -> Plan {
     let control = |pool, provider| small_manifest(&[(pool, provider, count, &["control-plane"])]);
-    let (mut observed, silent) = (built(&control("old", "a")), ResourceId::new("shop/old/2"));
-    observed.machines.remove(&silent);
+    let (mut observed, unreachable) = (built(&control("old", "a")), ResourceId::new("shop/old/2"));
+    observed.machines.remove(&unreachable);
     let view = observed.cluster.as_mut().unwrap().as_mut().unwrap();
     view.members[1].healthy = false;
-    change(&mut observed, &silent);
+    change(&mut observed, &unreachable);
     planned(&control("new", "b"), &observed)
 }
 
@@ -128,12 +128,12 @@ fn silent_member_stays_until_a_new_machine_is_ready() {
 
 #[test]
 fn member_that_cannot_save_the_quorum_goes_at_once() {
-    let lost = plan_with_silent_member(3, |observed, silent| {
-        observed.history.lost.insert(silent.clone());
+    let lost = plan_with_silent_member(3, |observed, unreachable| {
+        observed.history.lost.insert(unreachable.clone());
     });
-    let gone = plan_with_silent_member(3, |observed, silent| {
+    let gone = plan_with_silent_member(3, |observed, unreachable| {
         let listed = observed.providers.get_mut("a").unwrap().as_mut().unwrap();
-        listed.retain(|it| it.id != *silent);
+        listed.retain(|it| it.id != *unreachable);
     });
     for plan in [lost, gone, plan_with_silent_member(4, |_, _| {})] {
         assert_eq!(plan.steps[at(&plan, SILENT_REMOVED)].after, [0u32; 0]);

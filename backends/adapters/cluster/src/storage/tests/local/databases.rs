@@ -124,8 +124,8 @@ impl Lab {
     }
 
     pub(super) fn primary_says(&self, senders: &[Value]) {
-        let answer = json!({"replicas": senders, "backups": null});
-        self.psql(FakeProgram::Prints(answer.to_string()));
+        let response = json!({"replicas": senders, "backups": null});
+        self.psql(FakeProgram::Prints(response.to_string()));
     }
 
     fn psql(&self, program: FakeProgram) {

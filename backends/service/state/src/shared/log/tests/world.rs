@@ -72,7 +72,7 @@ impl SharedWorld {
         &self,
         change: impl FnOnce(&mut BTreeMap<String, Vec<u8>>) -> T + Send + 'static,
     ) -> Result<T, ObjectError> {
-        let (answer, answered) = oneshot::channel();
+        let (response, answered) = oneshot::channel();
         if let Some(delay) = self.delay() {
             let world = self.clone();
             tokio::spawn(async move {
@@ -80,7 +80,7 @@ impl SharedWorld {
                 let done = change(&mut world.lock().objects);
                 if let Some(delay) = world.delay() {
                     sleep(delay).await;
-                    drop(answer.send(done));
+                    drop(response.send(done));
                 }
             });
         }
