@@ -165,7 +165,19 @@ pub(super) struct Properties {
 #[serde(rename_all = "camelCase")]
 struct Capabilities {
     /// A hibernated machine is shown as deallocated.
-    hibernation_enabled: Option<bool>,
+    #[serde(default)]
+    hibernation_enabled: Value,
+}
+
+impl Capabilities {
+    /// A recorded response has the boolean as text. Fencing must not rely on a value that is not understood.
+    fn may_hibernate(&self) -> bool {
+        match &self.hibernation_enabled {
+            Value::Null | Value::Bool(false) => false,
+            Value::String(text) => !text.eq_ignore_ascii_case("false"),
+            _ => true,
+        }
+    }
 }
 
 #[derive(Deserialize)]
@@ -189,8 +201,7 @@ pub(super) fn view(machine: &CloudObject) -> Result<MachineView, FieldError> {
         powered_off: matches!(machine.power.as_deref(), Some("stopped" | "deallocated"))
             && properties
                 .additional_capabilities
-                .and_then(|it| it.hibernation_enabled)
-                != Some(true),
+                .is_none_or(|it| !it.may_hibernate()),
         state: state(provisioning, machine.power.as_deref()),
         deleting: provisioning == "Deleting",
         public: machine.public.and_then(|text| text.parse().ok()),
@@ -229,5 +240,20 @@ mod tests {
             let state = state(provisioning, power);
             assert_eq!(state, expected, "{provisioning} {power:?}");
         }
+    }
+
+    #[test]
+    fn hibernation_is_read_from_a_boolean_or_from_text() {
+        let may_hibernate = |value: &str| {
+            let text = format!(r#"{{"hibernationEnabled": {value}}}"#);
+            serde_json::from_str::<Capabilities>(&text)
+                .unwrap()
+                .may_hibernate()
+        };
+        assert_eq!(
+            ["null", "false", r#""False""#].map(may_hibernate),
+            [false; 3]
+        );
+        assert_eq!(["true", r#""True""#, "1"].map(may_hibernate), [true; 3]);
     }
 }
