@@ -86,7 +86,7 @@ pub(crate) fn cautions(
         .collect();
     if !pools.is_empty() && losses.iter().any(|it| it.added_nodes > 0) {
         all.push(format!(
-            "It is unknown whether Karpenter may add nodes, because the dump lacks these NodePools: {}. Append the output of `kubectl get nodepools.karpenter.sh -o json`.",
+            "It is unknown whether Karpenter may add nodes, because the dump lacks these NodePools: {}. Save the dump and the output of `kubectl get nodepools.karpenter.sh -o json` in one directory, and pass that directory.",
             some_of(pools.into_iter(), 3)
         ));
     }
