@@ -6,6 +6,8 @@
 
 ARCHIVES=${LAB_ARCHIVES:+$(realpath --canonicalize-missing "$LAB_ARCHIVES")}
 [ -z "$ARCHIVES" ] || [ -d "$ARCHIVES" ] || { echo "LAB_ARCHIVES: there is no folder $ARCHIVES" >&2; exit 2; }
+# Quorate takes the objects of its add-ons from there, too.
+[ -z "$ARCHIVES" ] || export QUORATE_RELEASE_FILES=$ARCHIVES
 
 # in_archives PROJECT VERSION [PATTERN]: the path in $ARCHIVES of the release archive, or of the file whose name
 # matches the pattern, if there is one.

@@ -191,3 +191,12 @@ clouds_teardown() {
   (exit "$code")
   teardown
 }
+
+# kubernetes_preinstalled MANIFEST: Kubernetes comes from the machines' image, and kubelets leave the host's kernel alone.
+kubernetes_preinstalled() {
+  local version
+  version=$(cat "$packages/version")
+  sed -n '/^    kubelet:/,/^    ignorePreflightErrors:/p' ci/lab/manifests/cluster.yaml \
+    | sed --in-place -e '/^    version:/ r /dev/stdin' \
+      -e "s|^    version: .*|    version: $version\n    packages: { preinstalled: /usr/lib/kubernetes/$version }|" "$1"
+}

@@ -15,23 +15,26 @@ copy_with_libraries() {
 }
 
 # pack NAME [ENTRYPOINT]: the image of $tree. $account is a line for /etc/passwd, in addition to root's.
+# $config has more keys of its configuration, as JSON. $also has more names.
 pack() {
-  local name=$1 entry=${2:-} folder=$work/pack digest config file=${1##*/}
+  local name=$1 entry=${2:-} folder=$work/pack digest settings tags file=${1##*/}
   rm -rf "$folder" && mkdir "$folder"
   mkdir -p "$tree"/{etc,tmp}
   chmod 1777 "$tree/tmp"
-  printf '%s\n' 'root:x:0:0:root:/:/bin/false' ${account:+"$account"} >"$tree/etc/passwd"
+  [ -e "$tree/etc/passwd" ] || printf '%s\n' 'root:x:0:0:root:/:/bin/false' ${account:+"$account"} >"$tree/etc/passwd"
   archive "$folder/layer.tar" "$tree" .
   digest=$(sha256sum <"$folder/layer.tar" | cut -d ' ' -f 1)
   printf '{"architecture":"%s","os":"linux","config":{"Env":["PATH=%s"]%s},%s}' \
     "$(dpkg --print-architecture)" /usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
-    "${entry:+,\"Entrypoint\":[\"$entry\"]}" \
+    "${entry:+,\"Entrypoint\":[\"$entry\"]}${config:+,$config}" \
     "\"rootfs\":{\"type\":\"layers\",\"diff_ids\":[\"sha256:$digest\"]}" >"$folder/config.json"
-  config=$(sha256sum <"$folder/config.json" | cut -d ' ' -f 1).json
-  mv "$folder/config.json" "$folder/$config"
-  printf '[{"Config":"%s","RepoTags":["%s"],"Layers":["layer.tar"]}]' "$config" "$name" \
+  settings=$(sha256sum <"$folder/config.json" | cut -d ' ' -f 1).json
+  mv "$folder/config.json" "$folder/$settings"
+  # shellcheck disable=SC2086 # a list of words
+  tags=$(printf '"%s",' "$name" ${also:-})
+  printf '[{"Config":"%s","RepoTags":[%s],"Layers":["layer.tar"]}]' "$settings" "${tags%,}" \
     >"$folder/manifest.json"
-  archive "$part/images/${file//:/_}.tar" "$folder" manifest.json "$config" layer.tar
+  archive "$part/images/${file//:/_}.tar" "$folder" manifest.json "$settings" layer.tar
   rm -rf "$tree"
 }
 
@@ -45,6 +48,27 @@ add() {
   local name
   mkdir -p "$1"
   for name in "${@:3}"; do ln "$PROGRAMS/$name-$2" "$1/$name"; done
+}
+
+# add_packages PACKAGE...: the files of these Debian packages, without their dependencies, in $tree.
+add_packages() (
+  mkdir -p "$work/packages" "$tree"
+  cd "$work/packages" || exit
+  apt-get download --quiet "$@" || { apt-get update --quiet && apt-get download --quiet "$@"; } || exit
+  for name; do
+    dpkg-deb --fsys-tarfile "$name"_*.deb | tar --extract --keep-directory-symlink --directory "$tree" || exit
+  done
+)
+
+# A static busybox in $tree/bin, with a link for each of its commands that is not there yet.
+add_busybox() {
+  local name
+  add_packages busybox-static
+  mkdir -p "$tree/bin"
+  [ -e "$tree/bin/busybox" ] || mv "$tree/usr/bin/busybox" "$tree/bin/"
+  for name in $("$tree/bin/busybox" --list); do
+    [ -e "$tree/bin/$name" ] || [ -L "$tree/bin/$name" ] || ln -s busybox "$tree/bin/$name"
+  done
 }
 
 # iptables as the machines have it, so that both write rules where the other finds them.

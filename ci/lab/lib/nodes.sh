@@ -8,6 +8,13 @@ credentials() {
 
 worker_at() { machines | grep -- "-w-$1-"; }
 
+# Each machine with its identity and its run at libvirt, and each node with its identity.
+identities() {
+  local name
+  for name in $(machines); do echo "$name $(virsh domuuid "$name") $(virsh domid "$name")"; done
+  admin get nodes --no-headers --output custom-columns=:.metadata.name,:.metadata.uid
+}
+
 # COUNT nodes, all of them Ready.
 nodes_ready() {
   local nodes

@@ -34,6 +34,8 @@ choose_versions() {
   CNI_FLANNEL=0.9.1
   CILIUM=1.20.5 HELM=3.22.2
   CNPG=1.30.0 ROOK=1.20.6 LONGHORN=1.11.3 TRAEFIK=3.7.1 GATEWAY_API=1.5.1
+  # Those of Quorate's built-in add-ons, and the Helm that installs charts.
+  KUBE_ROUTER=2.10.0 LOCAL_PATH=0.0.37 METRICS_SERVER=0.9.0 BUSYBOX=docker.io/library/busybox:1.37.0 HELM_4=4.2.0
   # The release that needs the least building: machines keep their distribution's containerd and have no crictl, and
   # conda-forge has Kubernetes and these plugins.
   [[ $1 != 1.34.* ]] || CONTAINERD='' CRICTL='' CNI_PLUGINS=1.3.0

@@ -92,3 +92,19 @@ only_machines() { diff <(printf "$CLUSTER-%s\n" "$@" | sort) <(machines); }
 
 # The plan is empty: `quorate plan` exits with 0.
 nothing_to_do() { plan; }
+
+# The manifest of `quorate init` names no key, so the user's agent has it.
+start_agent() {
+  export SSH_AUTH_SOCK=$LAB/agent
+  rm -f "$SSH_AUTH_SOCK"
+  ssh-agent -D -a "$SSH_AUTH_SOCK" >/dev/null 9>&- &
+  BACKGROUND+=($!)
+  within 10 ssh-add "$KEY"
+}
+
+# It also protects the machines, so the first try is refused with a code.
+destroy_protected() {
+  local code
+  code=$(destroy 2>&1 | sed -n 's/.*--confirm \([0-9a-f]*\).*/\1/p')
+  [ -n "$code" ] && destroy --confirm "$code"
+}

@@ -2,13 +2,6 @@
 # Part of ci/lab/lanes/cluster: control planes that move or are replaced, a quorum that is restored, an upgrade, a takeover.
 # Sourced.
 
-# Each machine with its identity and its run at libvirt, and each node with its identity.
-identities() {
-  local name
-  for name in $(machines); do echo "$name $(virsh domuuid "$name") $(virsh domid "$name")"; done
-  admin get nodes --no-headers --output custom-columns=:.metadata.name,:.metadata.uid
-}
-
 # The same manifest is applied to a cluster of an earlier release. No machine is replaced or restarted.
 taken_over() {
   local before
