@@ -38,6 +38,9 @@ struct PlanJson<'a> {
     /// Machines whose reboots and security updates come later, with the reason.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     later: &'a [BlockedResource],
+    /// Add-ons, and objects of add-ons, that have left the manifest and stay in the cluster.
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    kept: &'a [BlockedResource],
     /// Providers that this version can only plan and simulate.
     without_adapter: &'a [String],
     totals: TotalsJson,
@@ -116,6 +119,7 @@ pub(super) fn json(planned: &ShownPlan) -> String {
         held: &plan.held,
         closed: &plan.closed,
         later: &plan.later,
+        kept: &plan.kept,
         without_adapter: &planned.without_adapter,
         totals: TotalsJson {
             steps: plan.steps.len(),

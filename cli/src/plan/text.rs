@@ -36,6 +36,7 @@ pub(super) fn text(planned: &ShownPlan, full: bool, width: Width) -> String {
             &plan.closed,
         ),
         ("Postponed maintenance", &plan.later),
+        ("No longer in the manifest, and not deleted", &plan.kept),
     ] {
         out.push_str(&section(title, resources, full, width));
     }
@@ -107,7 +108,8 @@ fn obstacles(planned: &ShownPlan) -> Vec<String> {
         lines.push(format!(
             "This version cannot add `disks` at the providers of these node pools: {}. Longhorn \
              stores volumes on the machine's system disk; Ceph needs worker nodes with an empty \
-             disk at AWS, Azure, Google Cloud or OpenStack, or existing hosts (type static).",
+             disk at AWS, Azure, Google Cloud, Hetzner or OpenStack, or existing hosts (type \
+             static).",
             planned.diskless.join(", ")
         ));
     }

@@ -2,6 +2,7 @@
 //!
 //! Plain data. Knows neither who decides about a call nor how an adapter carries it out.
 
+mod addons;
 mod budgets;
 mod ca_rotation;
 mod certificates;
@@ -9,10 +10,12 @@ mod data;
 mod databases;
 mod limits;
 mod pods;
+mod policies;
 mod replica_removal;
 mod storage_details;
 mod views;
 
+pub use addons::{AddonView, AddonsView};
 pub use budgets::{BlockingBudget, BudgetCause};
 pub use ca_rotation::{CaReport, CaRotationStage};
 pub use certificates::{
@@ -24,11 +27,12 @@ pub use data::{
 pub use databases::{DatabaseView, ReplicaState, ReplicaView};
 pub use limits::{AdapterLimits, DRAIN_TIMEOUT};
 pub use pods::{NodePods, PodGroup, PodsView};
+pub use policies::UnenforcedPolicies;
 pub use replica_removal::DatabaseRefusal;
 pub use storage_details::StorageDetails;
 pub use views::{
     ClusterDns, ClusterNetwork, ClusterView, MachineReport, MachineState, MaintenanceReport,
-    MemberView, NodeView, ProviderResource,
+    MemberView, MissingIdentity, NodeView, ProviderResource,
 };
 
 use crate::mesh::PeerTable;
@@ -97,7 +101,7 @@ pub struct Call {
     pub key: IdempotencyKey,
     /// Public addresses of the machines that the resource refers to.
     pub addresses: Vec<(ResourceId, Ipv4Addr)>,
-    /// For [`Kind::Links`]: all peers of the mesh.
+    /// For [`Kind::Links`]: all peers of the mesh. For a call that issues certificates of a node: its own peer.
     #[serde(with = "crate::mesh::as_list")]
     pub peers: PeerTable,
     /// For a change on a machine: the machine stores it, and reports it from then on.
@@ -245,6 +249,7 @@ impl Reply {
     /// The same answer with notes for people, where it can carry them.
     #[must_use]
     pub fn with_notes(self, notes: Vec<String>) -> Self {
+        let notes = notes.into_boxed_slice();
         match self {
             Self::Machine(view) => Self::Machine(MachineReport { notes, ..view }),
             Self::Done if !notes.is_empty() => Self::Machine(MachineReport {

@@ -46,3 +46,16 @@ pub fn with_data(engine: Option<&str>, pools: &[(&str, u32)]) -> Manifest {
     manifest.spec.workloads = serde_json::from_value(workloads).unwrap();
     manifest
 }
+
+/// Three control plane nodes and two workers, with two built-in add-ons and then `web` and `app`.
+pub fn with_addons() -> Manifest {
+    let mut manifest = Manifest::clone(&manifest(&[
+        ("cp", "a", 3, &["control-plane"]),
+        ("w", "a", 2, &["worker"]),
+    ]));
+    let kubernetes = json!({"version": "1.35.2", "networkPolicy": {}, "localStorage": {}});
+    manifest.spec.kubernetes = serde_json::from_value(kubernetes).unwrap();
+    let addons = ["web", "app"].map(|name| json!({"name": name, "files": ["a.yaml"]}));
+    manifest.spec.addons = serde_json::from_value(json!(addons)).unwrap();
+    manifest
+}

@@ -3,6 +3,7 @@
 //! Does not know what exists already: the planner compares.
 
 mod access;
+mod addons;
 mod builder;
 mod cluster_ports;
 mod failover;

@@ -10,7 +10,7 @@ mod new_taints;
 pub use new_taints::NewTaints;
 
 use crate::call::{
-    ApiError, CertificateReport, ClusterView, ErrorClass, MachineReport, MachineState,
+    AddonView, ApiError, CertificateReport, ClusterView, ErrorClass, MachineReport, MachineState,
     ProviderResource,
 };
 use crate::mesh::PeerTable;
@@ -64,6 +64,9 @@ pub struct History {
     /// Stopped machines that their provider has lately refused to start, with its reason.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub refused_starts: BTreeMap<ResourceId, String>,
+    /// Add-ons that have failed, and are not tried again for now.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub failed_addons: BTreeMap<ResourceId, AddonFailure>,
     /// Resources that we have created and not removed since.
     #[serde(default)]
     #[serde(rename = "made")]
@@ -77,6 +80,15 @@ pub struct History {
     /// `kubeadm init` has certainly succeeded, and must never run again.
     #[serde(rename = "founded")]
     pub initialised: bool,
+}
+
+/// Why an add-on is not tried again with the same spec.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AddonFailure {
+    /// The fingerprint of that spec.
+    pub fingerprint: u64,
+    /// What went wrong.
+    pub reason: String,
 }
 
 /// How far the attempt has come to bring a silent machine back with its disks.
@@ -154,6 +166,12 @@ pub enum ProviderView<'a> {
 }
 
 impl Observation {
+    /// The add-on with this id, if the cluster shows it.
+    #[must_use]
+    pub fn addon(&self, id: &ResourceId) -> Option<&AddonView> {
+        self.cluster()?.addons.installed.get(id.addon_name()?)
+    }
+
     /// All listed resources, each with the name of its provider.
     pub fn listed(&self) -> impl Iterator<Item = (&str, &ProviderResource)> {
         self.providers.iter().flat_map(|(name, list)| {

@@ -3,6 +3,7 @@
 //! Does not know how a resource is created.
 
 mod access;
+mod addon;
 mod creation;
 mod id;
 mod kind;
@@ -11,6 +12,7 @@ mod settings;
 mod spec;
 
 pub use access::{ClusterPorts, HostFirewall, MachineAccess, OpenPort, RolePorts};
+pub use addon::AddonSpec;
 pub use creation::CreationOptions;
 pub use id::{CaRotationStep, ResourceId};
 pub use kind::Kind;

@@ -5,8 +5,10 @@
 //! step that takes a machine away. A problem is a bug of ours or
 //! a change since the observation. Either way the plan is not carried out.
 
+mod addons;
 mod ca_rotation;
 mod data;
+mod host_settings;
 mod membership;
 mod reboots;
 mod renewals;
@@ -69,9 +71,11 @@ pub fn check(
         check.targets(at, step);
         check.renewal(at, step);
         check.reboot(at, step);
+        check.host_settings(at, step);
         check.authorities(at, step);
         check.serving(at, step);
         check.writers(at, step);
+        check.addons(at, step);
     }
     check.membership(version, policy);
     check.copies();

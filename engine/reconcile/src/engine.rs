@@ -8,7 +8,7 @@
 //! observation), `decide` (from an observation to a plan), `rounds` (what follows a plan),
 //! `journal_updates` (what the journal learns from an observation), `resolve` (which machines there
 //! should be), `scale` and `surge` (sizes of pools), `unreachable_machines` and `life_signs` (machines that do not
-//! answer). `adopt`, `forget` and `unreachable_providers`
+//! answer), `addon_attempts` (add-ons that fail). `adopt`, `forget` and `unreachable_providers`
 //! answer commands about the last observation, and `preview` plans for one from elsewhere.
 //! `fixed_settings` names what no plan can change, and `first_firewalls` what a service must not
 //! close. `safeguards` has the guards against slips of people: `mismatch` (another account or state),
@@ -16,6 +16,7 @@
 //! of a standby).
 
 mod accepted;
+mod addon_attempts;
 mod adopt;
 mod candidate;
 mod decide;
@@ -57,6 +58,7 @@ use crate::exec::{Executor, ExecutorInput};
 use crate::journal::{JournalEntry, JournalState};
 use crate::plan::Plan;
 use crate::seam::{Effect, EngineExit, Event};
+use addon_attempts::AddonAttempts;
 use observe::ObservationRun;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::{Span, Time};
@@ -79,6 +81,7 @@ pub struct Engine {
     next_call: CallId,
     silent: UnreachableMachines,
     scaling: Scaling,
+    addons: AddonAttempts,
     /// Consecutive rounds that left something undone.
     rounds: u32,
     /// What the last round left undone.
@@ -125,6 +128,7 @@ impl Engine {
             next_call: CallId(1),
             silent: UnreachableMachines::default(),
             scaling: Scaling::default(),
+            addons: AddonAttempts::default(),
             rounds: 0,
             undone: Vec::new(),
             cancelled: false,

@@ -10,6 +10,7 @@
 //! and `finish` (how steps and the plan end).
 
 mod adapter_queue;
+mod addons;
 mod addresses;
 mod confirm;
 mod data;

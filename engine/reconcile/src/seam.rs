@@ -113,8 +113,8 @@ pub enum Notice {
         /// What it waits for, and how much is left.
         reason: String,
     },
-    /// A step has used up its time while data were moving, a machine is broken, or a member of etcd has returned. That is no
-    /// failure: the next plan goes on from what it observes.
+    /// A step has used up its time while data were moving, a machine is broken, a member of etcd has returned, or an
+    /// add-on is not ready yet. That is no failure: the next plan goes on from what it observes.
     Postponed {
         /// Its title.
         step: String,

@@ -1,7 +1,9 @@
 //! What providers, machines and the cluster answer about themselves.
 
+use super::policies::UnenforcedPolicies;
 use super::{
-    BlockingBudget, CaReport, CertificateReport, ClusterCa, DataView, PodsView, StateSerial,
+    AddonsView, BlockingBudget, CaReport, CertificateAge, CertificateReport, ClusterCa, DataView,
+    PodsView, StateSerial,
 };
 use crate::mesh::MeshKey;
 use crate::resource::{Kind, NodeSettings, ResourceId};
@@ -94,6 +96,9 @@ pub struct MachineReport {
     /// The certificates of its control plane, if it has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificates: Option<CertificateReport>,
+    /// The serving certificate of its kubelet, if that requests one from the cluster. A missing one counts as expired.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kubelet_certificate: Option<CertificateAge>,
     /// The certificate authorities that it trusts, if it is a node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub authorities: Option<CaReport>,
@@ -103,9 +108,12 @@ pub struct MachineReport {
     /// The manifest's settings of Kubernetes that it has, if it is a node.
     #[serde(default, skip_serializing_if = "NodeSettings::is_empty")]
     pub settings: NodeSettings,
+    /// Its registries, packages, files, sysctls and kernel modules: see [`crate::host_settings`].
+    #[serde(default, skip_serializing_if = "NodeSettings::is_empty")]
+    pub host_settings: Box<NodeSettings>,
     /// Notes for people about a change, a sentence each; none after a mere read.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub notes: Vec<String>,
+    #[serde(default, skip_serializing_if = "<[_]>::is_empty")]
+    pub notes: Box<[String]>,
 }
 
 /// What the operating system of a machine waits for.
@@ -136,12 +144,18 @@ pub struct ClusterView {
     pub pods: Option<Box<PodsView>>,
     /// Fingerprint of the installed replicated storage, if any.
     pub storage: Option<u64>,
+    /// Its add-ons.
+    #[serde(default, skip_serializing_if = "AddonsView::is_empty")]
+    pub addons: Box<AddonsView>,
     /// Where its data are.
     #[serde(default, skip_serializing_if = "DataView::is_empty")]
     pub data: Box<DataView>,
     /// Its CoreDNS. None: it has none, or its release cannot have one on each node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dns: Option<ClusterDns>,
+    /// Its NetworkPolicies, if some nodes do not enforce them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unenforced_policies: Option<Box<UnenforcedPolicies>>,
     /// Its network, if it was read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network: Option<ClusterNetwork>,
@@ -238,4 +252,24 @@ pub struct NodeView {
     /// Its taints with the effect NoExecute.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub evicting_taints: Vec<Taint>,
+    /// What it does not say about its machine.
+    #[serde(default, skip_serializing_if = "MissingIdentity::is_nothing")]
+    pub missing: MissingIdentity,
+}
+
+/// What a Node does not say about its machine.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct MissingIdentity {
+    /// It has no `providerID`.
+    pub provider_id: bool,
+    /// It has no instance type label.
+    pub instance_type: bool,
+}
+
+impl MissingIdentity {
+    /// Whether the Node has both.
+    #[must_use]
+    pub fn is_nothing(&self) -> bool {
+        *self == Self::default()
+    }
 }

@@ -28,6 +28,7 @@ impl<'a> GraphBuilder<'a> {
         self.standbys();
         self.records();
         self.storage();
+        self.addons();
         self.resources
     }
 

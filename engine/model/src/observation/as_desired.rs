@@ -8,6 +8,7 @@ use crate::call::{
     ProviderResource,
 };
 use crate::graph::Desired;
+use crate::host_settings::host_settings;
 use crate::mesh::{MachineAddresses, MeshKey, MeshPeer, PeerTable, links_fingerprint};
 use crate::resource::{Kind, Resource, ResourceId};
 use crate::scheduling::evicting_taints;
@@ -42,7 +43,7 @@ impl Observation {
                 .map(|provider| (provider.name.clone(), Ok(Vec::new())))
                 .collect(),
             machines: machines
-                .map(|node| (node.id.clone(), Ok(report(node))))
+                .map(|node| (node.id.clone(), Ok(report(topology, node))))
                 .collect(),
             cluster: cluster.map(Ok),
             life_signs: std::collections::BTreeMap::new(),
@@ -88,6 +89,10 @@ impl Observation {
                 fields: resource.spec.shown_fields(),
             });
             self.history.created.insert(id.clone());
+        } else if kind == Kind::Addon {
+            if let Some(Ok(cluster)) = &mut self.cluster {
+                cluster.addons.mark_ready(&resource.spec);
+            }
         } else if kind == Kind::StoragePool {
             if let Some(Ok(cluster)) = &mut self.cluster {
                 cluster.storage = Some(fingerprint);
@@ -131,6 +136,7 @@ fn cluster(topology: &Topology) -> Option<ClusterView> {
                 pods: 10,
                 load_permille: 500,
                 budgets: Vec::new(),
+                missing: Default::default(),
                 evicting_taints: evicting_taints(
                     &topology.manifest.spec.node_pools[node.pool].taints,
                 ),
@@ -156,8 +162,10 @@ fn peers(desired: &Desired) -> PeerTable {
 }
 
 /// What a machine says about itself, without what is installed.
-fn report(node: &Node) -> MachineReport {
+fn report(topology: &Topology, node: &Node) -> MachineReport {
+    let pool = &topology.manifest.spec.node_pools[node.pool];
     MachineReport {
+        host_settings: Box::new(host_settings(&topology.manifest, pool)),
         marked: true,
         mesh_key: Some(mesh_key(node)),
         mesh_address: Some(node.mesh_address),

@@ -11,7 +11,11 @@ const CERTIFICATES: &str = "certificates";
 /// The last part of the id of a machine's operating system.
 const SYSTEM: &str = "system";
 const MONITOR: &str = "monitor";
+const KUBELET_CERTIFICATE: &str = "kubelet-certificate";
 const ROOK_OPERATOR: &str = "rook-operator";
+
+/// What precedes the name of an add-on in its id.
+const ADDON: &str = "addon.";
 
 /// One step of a node towards new certificate authorities. No node takes one before all others have taken
 /// the one before.
@@ -103,6 +107,32 @@ impl ResourceId {
         self.0.rsplit('/').next() == Some(SYSTEM) && *self != self.machine()
     }
 
+    /// The `providerID` of this machine's Node. A cloud controller manager deletes a Node that is not ready and that it does
+    /// not find in its own account and region. It cannot look up an ID with this scheme, so it keeps the Node.
+    #[must_use]
+    pub fn provider_id(&self) -> String {
+        format!("quorate://{self}")
+    }
+
+    /// The provider ID and the instance type label of this machine's Node: a part that an update adds. The spec of its
+    /// step is that of the machine, with the type that it really has.
+    #[must_use]
+    pub fn node_identity(&self) -> Self {
+        self.child("node-identity")
+    }
+
+    /// The serving certificate of this machine's kubelet: a part without a spec, which an update renews.
+    #[must_use]
+    pub fn kubelet_certificate(&self) -> Self {
+        self.child(KUBELET_CERTIFICATE)
+    }
+
+    /// Whether it names such a certificate.
+    #[must_use]
+    pub fn is_kubelet_certificate(&self) -> bool {
+        self.0.rsplit('/').next() == Some(KUBELET_CERTIFICATE) && *self != self.machine()
+    }
+
     /// Ceph's monitor on this machine: a part without a spec, which an update moves to another machine.
     #[must_use]
     pub fn monitor(&self) -> Self {
@@ -125,6 +155,18 @@ impl ResourceId {
     #[must_use]
     pub fn is_rook_operator(&self) -> bool {
         self.0.split_once('/').map(|(_, part)| part) == Some(ROOK_OPERATOR)
+    }
+
+    /// An add-on of the cluster of this name.
+    #[must_use]
+    pub fn addon(cluster: &str, name: &str) -> Self {
+        Self::new(format!("{cluster}/{ADDON}{name}"))
+    }
+
+    /// The name of the add-on, if it names one.
+    #[must_use]
+    pub fn addon_name(&self) -> Option<&str> {
+        self.0.split_once('/')?.1.strip_prefix(ADDON)
     }
 
     /// The path.

@@ -44,6 +44,8 @@ pub enum Kind {
     FailoverAgent,
     /// Quorate itself on a machine, which keeps the cluster while no other command has the state.
     Standby,
+    /// Kubernetes objects or a Helm release that Quorate applies and never deletes.
+    Addon,
 }
 
 impl Kind {
@@ -74,6 +76,7 @@ impl Kind {
             | Self::Firewall
             | Self::Machine
             | Self::RecordSet
+            | Self::Addon
             | Self::StoragePool
             | Self::ClusterDns
             | Self::StorageNode => None,
@@ -101,6 +104,7 @@ impl fmt::Display for Kind {
             Self::StorageNode => "storage node",
             Self::FailoverAgent => "failover agent",
             Self::Standby => "standby",
+            Self::Addon => "add-on",
         })
     }
 }

@@ -1,8 +1,8 @@
 //! The desired state of each kind of resource, and its fingerprint.
 
 use super::{
-    AgentDuties, CreationOptions, ForwardedPort, Kind, LocalVolumes, MachineAccess, NodeMetadata,
-    NodeSettings, OpenPort, PodBridge, ProxyBackend, ResourceId, RolePorts,
+    AddonSpec, AgentDuties, CreationOptions, ForwardedPort, Kind, LocalVolumes, MachineAccess,
+    NodeMetadata, NodeSettings, OpenPort, PodBridge, ProxyBackend, ResourceId, RolePorts,
 };
 use crate::random::{hash_name, mix};
 use ipnet::Ipv4Net;
@@ -54,6 +54,9 @@ pub enum ResourceSpec {
         image: String,
         /// The provider may take it back at any time.
         spot: bool,
+        /// The size of its boot disk in GiB, if the manifest sets one.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        system_disk_gib: Option<u64>,
         /// Its roles.
         roles: Vec<Role>,
         /// The address of a static host, which is never created or deleted.
@@ -78,6 +81,12 @@ pub enum ResourceSpec {
         /// Its proxy and its name servers.
         #[serde(default, skip_serializing_if = "Egress::is_default")]
         egress: Egress,
+    },
+    /// What the user configures on a prepared machine. It is updated apart from [`Self::Host`], so that its rollout
+    /// never delays a repair.
+    HostSettings {
+        /// See [`crate::host_settings`].
+        settings: NodeSettings,
     },
     /// See [`Kind::Peer`].
     Peer {
@@ -203,6 +212,8 @@ pub enum ResourceSpec {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         keeps_pods: bool,
     },
+    /// See [`Kind::Addon`].
+    Addon(AddonSpec),
 }
 
 impl ResourceSpec {
@@ -213,7 +224,7 @@ impl ResourceSpec {
             Self::Network { .. } => Kind::Network,
             Self::Firewall { .. } => Kind::Firewall,
             Self::Machine { .. } => Kind::Machine,
-            Self::Host { .. } => Kind::Host,
+            Self::Host { .. } | Self::HostSettings { .. } => Kind::Host,
             Self::Peer { .. } => Kind::Peer,
             Self::Links { .. } => Kind::Links,
             Self::EtcdMember { .. } => Kind::EtcdMember,
@@ -225,6 +236,7 @@ impl ResourceSpec {
             Self::Standby { .. } => Kind::Standby,
             Self::RecordSet { .. } => Kind::RecordSet,
             Self::StoragePool { .. } => Kind::StoragePool,
+            Self::Addon(_) => Kind::Addon,
         }
     }
 
@@ -237,6 +249,7 @@ impl ResourceSpec {
             | Self::Firewall { .. }
             | Self::Machine { .. }
             | Self::Host { .. }
+            | Self::HostSettings { .. }
             | Self::Peer { .. }
             | Self::Links { .. }
             | Self::EtcdMember { .. }
@@ -245,6 +258,7 @@ impl ResourceSpec {
             | Self::FailoverAgent { .. }
             | Self::Standby { .. }
             | Self::RecordSet { .. }
+            | Self::Addon(_)
             | Self::StoragePool { .. } => None,
         }
     }
@@ -280,6 +294,7 @@ impl ResourceSpec {
             | Self::Firewall { .. }
             | Self::Machine { .. }
             | Self::Host { .. }
+            | Self::HostSettings { .. }
             | Self::Peer { .. }
             | Self::Links { .. }
             | Self::EtcdMember { .. }
@@ -289,6 +304,7 @@ impl ResourceSpec {
             | Self::ApiProxy { .. }
             | Self::FailoverAgent { .. }
             | Self::Standby { .. }
+            | Self::Addon(_)
             | Self::StoragePool { .. } => &[],
         }
     }
@@ -311,6 +327,10 @@ impl ResourceSpec {
     /// Never: a spec has no map with keys other than text.
     #[must_use]
     pub fn fingerprint(&self) -> u64 {
+        // The other fields only describe an add-on, and other words are no reason to apply it again.
+        if let Self::Addon(addon) = self {
+            return hash_name(&addon.digest);
+        }
         let mut lasting = Cow::Borrowed(self);
         if self.creation().is_some_and(|it| !it.is_empty())
             && let Self::Machine { creation, .. } = lasting.to_mut()

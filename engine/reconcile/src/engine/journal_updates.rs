@@ -141,5 +141,5 @@ fn exists(observed: &Observation, listed: &BTreeSet<&ResourceId>, id: &ResourceI
             .is_some_and(|view| view.storage.is_some());
         found && id.as_str().matches('/').count() == 1 && id.as_str().ends_with("/storage")
     };
-    listed.contains(id) || installed() || storage()
+    listed.contains(id) || installed() || storage() || observed.addon(id).is_some()
 }

@@ -208,11 +208,13 @@ impl Engine {
     ) {
         let prepared = self.journal.prepared.clone();
         self.silent.observe(now, &prepared, &observed);
+        self.addons.observe(&observed);
         let repair_timeout = self.task.repair_timeout;
         observed.history = History {
             lost: self.silent.lost(now, repair_timeout),
             revivals: self.silent.revivals(now, repair_timeout),
             refused_starts: self.silent.refused_starts(now),
+            failed_addons: self.addons.failed(now, self.task.mode),
             prepared,
             created: self.journal.created.clone(),
             peers: self.journal.peers.clone(),

@@ -27,7 +27,9 @@ impl Engine {
         self.silent
             .plan_ended(now, executor.plan(), summary, &self.task);
         self.scaling.plan_ended(now, summary);
-        if summary.postponed {
+        // The next plan leaves failed add-ons out, so they do not use up the rounds of other changes.
+        let failed_addons = self.addons.plan_ended(now, executor.plan(), summary);
+        if summary.postponed || (failed_addons > 0 && failed_addons == summary.failed.len()) {
             (self.last_plan, self.rounds) = (None, 0);
             return self.observe(now, out);
         }
@@ -66,13 +68,23 @@ impl Engine {
                 )
             })
             .collect();
+        if plan
+            .held
+            .iter()
+            .all(|it| it.resource.addon_name().is_some())
+        {
+            self.surged.clear();
+            if !self.addons.failed(now, self.task.mode).is_empty() {
+                // Further rounds of a command would not try them again.
+                self.rounds = ROUNDS_MAX;
+            }
+        }
         if !self.undone.is_empty() {
             return self.next_round(now, out);
         }
         out.push(Effect::Notify(Notice::Converged));
         self.rounds = 0;
         self.last_plan = None;
-        self.surged.clear();
         if self.task.mode == Mode::Destroy {
             self.record(JournalEntry::Destroyed, out);
         }

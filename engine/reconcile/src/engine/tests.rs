@@ -1,5 +1,6 @@
 //! Corner cases of the loop. The loop as a whole is tested in the simulated world.
 
+mod addons;
 mod adopt;
 mod first_firewalls;
 mod forget;

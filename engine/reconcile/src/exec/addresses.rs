@@ -69,6 +69,7 @@ impl AddressBook {
                 | ResourceSpec::Firewall { .. }
                 | ResourceSpec::Machine { .. }
                 | ResourceSpec::Host { .. }
+                | ResourceSpec::HostSettings { .. }
                 | ResourceSpec::Peer { .. }
                 | ResourceSpec::Links { .. }
                 | ResourceSpec::EtcdMember { .. }
@@ -77,6 +78,7 @@ impl AddressBook {
                 | ResourceSpec::ApiProxy { .. }
                 | ResourceSpec::FailoverAgent { .. }
                 | ResourceSpec::Standby { .. }
+                | ResourceSpec::Addon(_)
                 | ResourceSpec::StoragePool { .. },
             )
             | None => {}

@@ -179,16 +179,8 @@ impl Executor {
         wait.has_progressed |= bytes < wait.most;
         wait.most = wait.most.max(bytes);
         state.failures = 0;
-        let is_news = (state.last_error.as_ref()).is_none_or(|last| last.detail != reason);
-        if is_news && !self.cancelled {
-            context.notify(Notice::Waiting {
-                step: self.plan.steps[step as usize].title(),
-                index: step,
-                reason: reason.clone(),
-            });
-        }
-        state.last_error = Some(ApiError::new(class, reason));
         let waited = context.now.since(state.begun.unwrap_or(context.now));
+        self.note_wait(step, ApiError::new(class, reason), context);
         let is_broken = view.nodes.iter().any(|node| !node.ready)
             || view.members.iter().any(|member| !member.healthy);
         if self.yields_to_repairs && is_broken && waited >= WAIT_BESIDE_REPAIRS {

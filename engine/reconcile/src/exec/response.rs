@@ -141,6 +141,9 @@ impl Executor {
         if self.links_a_removed_machine(step, context) {
             return self.done(step, context);
         }
+        if self.planned(step).kind == Kind::Addon {
+            return self.addon_failed(step, error, context);
+        }
         self.handle_error(step, creates, error, context);
     }
 

@@ -96,6 +96,20 @@ impl Executor {
         self.wait(step, request, span, context);
     }
 
+    /// Keeps what a step waits for, and reports it if it has changed.
+    pub(super) fn note_wait(&mut self, step: u32, cause: ApiError, context: &mut EventContext<'_>) {
+        let state = &mut self.steps[step as usize];
+        let is_news = (state.last_error.as_ref()).is_none_or(|last| last.detail != cause.detail);
+        if is_news && !self.cancelled {
+            context.notify(Notice::Waiting {
+                step: self.plan.steps[step as usize].title(),
+                index: step,
+                reason: cause.detail.clone(),
+            });
+        }
+        state.last_error = Some(cause);
+    }
+
     fn waits_in_vain(&self, step: u32, now: Time) -> bool {
         let times = self.stale_since.zip(self.steps[step as usize].begun);
         self.planned(step).adapter == AdapterId::Cluster

@@ -14,6 +14,8 @@ pub struct PlanSummary {
     pub skipped: u32,
     /// Whether a step was skipped without a failure, and the next plan has to go on.
     pub postponed: bool,
+    /// Steps of add-ons that were postponed: titles, with what each waits for.
+    pub unready: Vec<(String, ApiError)>,
     /// Whether the run was cancelled.
     pub cancelled: bool,
     /// Answers to the reading steps, by step index.

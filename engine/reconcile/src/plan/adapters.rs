@@ -29,6 +29,7 @@ pub(super) fn adapter_of(kind: Kind, verb: Verb, provider: &str) -> AdapterId {
         (
             Kind::EtcdMember
             | Kind::ControlPlane
+            | Kind::Addon
             | Kind::StoragePool
             | Kind::ClusterDns
             | Kind::StorageNode,

@@ -3,6 +3,7 @@
 //! [`plan`] is a list of rules. Each adds its steps to the draft; what a later rule needs of an
 //! earlier one is passed to it. Pure: it does not know the time, nor how steps are carried out.
 
+mod addons;
 mod backends;
 mod ca_rotation;
 mod certificates;
@@ -12,6 +13,8 @@ mod databases;
 mod drains;
 mod failover;
 mod host_firewalls;
+mod host_settings;
+mod kubelets;
 mod maintenance;
 mod members;
 mod mesh;
@@ -89,12 +92,17 @@ pub fn plan(desired: &Desired, observed: &Observation) -> Plan {
     build.remove_surplus_members(&control_planes.joined, &rerouting.updates);
     build.remove_machines(rerouting.updates);
     build.remove_unused_networks();
+    build.roll_host_settings();
 
     // Moves of monitors, new certificate authorities and reboots come when nothing else is to be done.
     build.spread_monitors();
     build.rotate_cas();
     build.maintain_machines();
     build.switch_primaries_away();
+    build.complete_nodes();
+
+    // No other rule sees the steps of add-ons, so an add-on that fails holds up nothing else.
+    build.addons(init);
     build.finish()
 }
 
@@ -165,6 +173,7 @@ impl<'a> PlanBuilder<'a> {
         let members = self.cluster().map_or(&[][..], |view| &view.members);
         let before = (!members.is_empty()).then(|| FailureTolerance::of(members));
         let mut plan = self.draft.finish(before);
+        plan.kept = addons::left_in_cluster(self.desired, self.observed);
         predict_tolerance(&mut plan, members);
         data_effects::predict(&mut plan, self.desired, self.observed, &self.index);
         let drains = plan.steps.iter_mut();

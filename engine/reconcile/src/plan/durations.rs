@@ -30,7 +30,7 @@ pub fn expected_duration(verb: Verb, kind: Kind) -> Span {
         (Verb::Create | Verb::Update, Kind::ControlPlane) => 20,
         (Verb::Create | Verb::Update, Kind::Worker) => 15,
         (Verb::Create | Verb::Update, Kind::StoragePool) => 60,
-        (Verb::Create | Verb::Update, Kind::EtcdMember) => 20,
+        (Verb::Create | Verb::Update, Kind::EtcdMember | Kind::Addon) => 20,
         // A pod starts on every node.
         (Verb::Create | Verb::Update, Kind::ClusterDns) => 10,
         (Verb::Drain, _) => 60,
@@ -58,6 +58,8 @@ pub fn deadline(verb: Verb, kind: Kind) -> Span {
         (Verb::List | Verb::Read | Verb::Probe, _) => 1,
         // The start of the machine waits for them.
         (Verb::Evict | Verb::Detach, _) => 1,
+        // Later plans continue to wait for it.
+        (_, Kind::Addon) => 3,
         (Verb::Create, Kind::Machine) => 20,
         (Verb::Create | Verb::Update, Kind::Host) => 20,
         // Others allow a drain 15 min (kOps) or 30 min (Claudie).

@@ -25,6 +25,9 @@ pub struct Plan {
     /// machine. That is as desired.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub later: Vec<BlockedResource>,
+    /// Add-ons, and objects of add-ons, that have left the manifest and stay in the cluster.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub kept: Vec<BlockedResource>,
     /// etcd's failure tolerance before the first step; none without a cluster.
     #[serde(rename = "slack")]
     pub tolerance: Option<FailureTolerance>,

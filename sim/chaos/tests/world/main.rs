@@ -1,5 +1,6 @@
 //! Tests of the whole simulated world, in one program because linking takes long.
 
+mod addon_crashes;
 mod api_faults;
 mod by_design;
 mod ceph;
@@ -18,6 +19,7 @@ mod faults;
 mod few_heartbeats;
 mod growth;
 mod imported_workloads;
+mod kubelet_certificates;
 mod load;
 mod lost_state;
 mod machine_faults;

@@ -74,6 +74,7 @@ impl SimCloud {
             | Kind::ApiProxy
             | Kind::FailoverAgent
             | Kind::Standby
+            | Kind::Addon
             | Kind::StoragePool
             | Kind::ClusterDns
             | Kind::StorageNode => false,

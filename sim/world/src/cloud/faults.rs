@@ -100,6 +100,7 @@ impl<'a> ResourcePlace<'a> {
                 ..Self::default()
             },
             ResourceSpec::Host { .. }
+            | ResourceSpec::HostSettings { .. }
             | ResourceSpec::Peer { .. }
             | ResourceSpec::Links { .. }
             | ResourceSpec::EtcdMember { .. }
@@ -110,6 +111,7 @@ impl<'a> ResourcePlace<'a> {
             | ResourceSpec::FailoverAgent { .. }
             | ResourceSpec::Standby { .. }
             | ResourceSpec::RecordSet { .. }
+            | ResourceSpec::Addon(_)
             | ResourceSpec::StoragePool { .. } => Self::default(),
         }
     }

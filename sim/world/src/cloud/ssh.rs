@@ -41,6 +41,7 @@ const fn install_time(kind: Kind) -> Option<LognormalTime> {
         | Kind::Firewall
         | Kind::Machine
         | Kind::RecordSet
+        | Kind::Addon
         | Kind::StoragePool
         | Kind::ClusterDns
         | Kind::StorageNode => None,
@@ -63,6 +64,7 @@ const fn removal_time(kind: Kind) -> LognormalTime {
         | Kind::Firewall
         | Kind::Machine
         | Kind::RecordSet
+        | Kind::Addon
         | Kind::StoragePool
         | Kind::ClusterDns
         | Kind::StorageNode => lognormal(1_500, 0.2),
@@ -84,6 +86,7 @@ const fn prerequisites(kind: Kind) -> &'static [Kind] {
         | Kind::Firewall
         | Kind::Machine
         | Kind::RecordSet
+        | Kind::Addon
         | Kind::StoragePool
         | Kind::ClusterDns
         | Kind::StorageNode => &[],
@@ -327,15 +330,20 @@ fn remove_installed(runtime: &mut MachineRuntime, call: &Call) -> Vec<InstalledR
     }
     let all = std::mem::take(&mut runtime.installed);
     let mut all: Vec<_> = all.into_values().collect();
+    all.retain(|it| !matches!(it.resource.spec, ResourceSpec::HostSettings { .. }));
     all.sort_by_key(|it| std::cmp::Reverse(it.resource.spec.kind()));
     all
 }
 
 fn view(runtime: &MachineRuntime) -> MachineReport {
-    let all = runtime.installed.values();
-    let mut installed: Vec<_> = all
-        .map(|it| (it.resource.spec.kind(), it.fingerprint))
-        .collect();
+    let mut installed = Vec::with_capacity(runtime.installed.len());
+    let mut report = MachineReport::default();
+    for it in runtime.installed.values() {
+        match &it.resource.spec {
+            ResourceSpec::HostSettings { settings } => *report.host_settings = settings.clone(),
+            spec => installed.push((spec.kind(), it.fingerprint)),
+        }
+    }
     installed.sort_by_key(|(kind, _)| *kind);
     let mesh_key = runtime.installed.values().find_map(|it| it.mesh_key);
     let mut specs = runtime.installed.values().map(|it| &it.resource.spec);
@@ -348,6 +356,6 @@ fn view(runtime: &MachineRuntime) -> MachineReport {
         mesh_key,
         mesh_address,
         serial: runtime.serial.map(Box::new),
-        ..MachineReport::default()
+        ..report
     }
 }

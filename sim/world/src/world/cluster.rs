@@ -191,8 +191,11 @@ impl SimCluster {
     }
 
     fn finish_call(&mut self, env: &mut impl ClusterEnv, number: u64, call: &Call) {
-        match call.verb {
-            Verb::Delete => remove_node(env, call),
+        match (call.verb, &call.resource) {
+            (Verb::Delete, _) => remove_node(env, call),
+            (_, Some(addon)) if call.kind == Kind::Addon => {
+                env.shared_mut().addons.mark_ready(&addon.spec);
+            }
             _ => install_storage(env, call),
         }
         self.reply(env, number, Ok(Reply::Done));
@@ -303,6 +306,7 @@ impl WorldView<'_> {
     fn work_time(&self, call: &Call) -> Span {
         let median = match call.verb {
             Verb::Delete => Span::from_ms(300),
+            _ if call.kind == Kind::Addon => Span::from_secs(15),
             _ => Span::from_secs(45),
         };
         let mut rng = self.shared.seed.stream_of(call.key.0, "kubeadm");

@@ -29,6 +29,7 @@ use processes::MachineProcesses;
 use quorate_failover::FailoverSettings;
 use quorate_manifest::manifest::{Distance, Maintenance, Manifest};
 use quorate_manifest::time::{Span, Time};
+use quorate_model::call::AddonsView;
 use quorate_model::catalog::{Distances, csv_line};
 use quorate_model::random::{Seed, SeededRng, hash_name};
 use quorate_model::resource::{AgentDuties, Resource, ResourceId};
@@ -124,6 +125,8 @@ pub(crate) struct SharedState {
     pub(crate) members: Vec<EndpointId>,
     /// The number of clusters before this one: their events are void.
     pub(crate) former_clusters: u16,
+    /// What the cluster records about its add-ons. Their pods are workloads of the manifest.
+    pub(super) addons: AddonsView,
     /// How long new certificates are valid.
     pub(super) certificate_life: Span,
     /// How long certificate authorities are valid.
@@ -175,6 +178,7 @@ impl SharedState {
             noted_once: BTreeSet::new(),
             members: Vec::new(),
             former_clusters: 0,
+            addons: AddonsView::default(),
             certificate_life: CERTIFICATE_LIFE,
             authority_life: AUTHORITY_LIFE,
             ca_issued_after: None,

@@ -22,7 +22,7 @@ async fn call_uploads_the_mesh_agent_once() {
     let view = MachineReport {
         installed: vec![(Kind::Peer, peer().fingerprint())],
         mesh_key: Some(MeshKey([5; 32])),
-        notes: vec!["SELinux may not let it be used".to_owned()],
+        notes: ["SELinux may not let it be used".to_owned()].into(),
         ..MachineReport::default()
     };
     assert_eq!(outcome, Ok(Reply::Machine(view)));

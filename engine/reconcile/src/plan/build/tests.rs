@@ -12,6 +12,7 @@ use quorate_model::resource::{Kind, ResourceSpec};
 use quorate_model::topology::{Topology, TopologyInputs};
 use std::sync::Arc;
 
+mod addons;
 mod advice;
 mod backends;
 mod ceph;
@@ -21,6 +22,7 @@ mod databases;
 mod drains;
 mod explanations;
 mod host_firewalls;
+mod host_settings;
 mod random_data;
 mod repairs;
 mod settings;

@@ -28,6 +28,7 @@ pub(in crate::world) fn found_cluster(
             }
         }
         env.forget_cluster();
+        env.shared_mut().addons.installed.clear();
     }
     let version = etcd_version(env.world().manifest);
     let version = EtcdRelease::new(version.minor, version.patch);

@@ -27,11 +27,13 @@ impl WorldView<'_> {
             pending_pods: self.pending_pods(),
             pods: None,
             storage: self.storage.pool().map(|pool| pool.fingerprint),
+            addons: Box::new(self.shared.addons.clone()),
             data: Box::new(self.data_view()),
             dns,
             network: None,
             ca: None,
             next_ca: None,
+            unenforced_policies: None,
         }
     }
 
@@ -92,6 +94,7 @@ impl WorldView<'_> {
                 pods: status.pods,
                 load_permille: status.load_permille,
                 budgets: self.kube.blocking_budgets(status.machine),
+                missing: Default::default(),
                 evicting_taints: self.kube.evicting_taints(status.machine),
             };
             if current || !nodes.contains_key(&machine.id) {

@@ -186,6 +186,7 @@ impl SimWorld {
                 self.mesh_changed(machine, endpoint)
             }
             ResourceSpec::Worker { .. }
+            | ResourceSpec::HostSettings { .. }
             | ResourceSpec::Network { .. }
             | ResourceSpec::Firewall { .. }
             | ResourceSpec::Machine { .. }
@@ -193,6 +194,7 @@ impl SimWorld {
             | ResourceSpec::ControlPlane { .. }
             | ResourceSpec::RecordSet { .. }
             | ResourceSpec::Standby { .. }
+            | ResourceSpec::Addon(_)
             | ResourceSpec::StoragePool { .. } => {}
         }
     }
@@ -225,6 +227,7 @@ impl SimWorld {
             | Kind::EtcdMember
             | Kind::ControlPlane
             | Kind::RecordSet
+            | Kind::Addon
             | Kind::StoragePool
             | Kind::ClusterDns
             | Kind::Standby

@@ -1,0 +1,122 @@
+//! Add-ons are applied in order, hold up nothing else, and are never deleted.
+
+use super::data::view;
+use super::*;
+use crate::check::check;
+use crate::quorum::Policy;
+use quorate_model::call::Verb;
+use quorate_model::etcd_version::EtcdVersion;
+use quorate_model::fixtures::with_addons;
+use quorate_model::resource::ResourceId;
+
+const POLICY: &str = "create shop/addon.network-policy";
+const STORAGE: &str = "create shop/addon.local-storage";
+const WEB: &str = "create shop/addon.web";
+const APP: &str = "create shop/addon.app";
+
+fn nothing() -> Observation {
+    Observation {
+        providers: [("a".to_owned(), Ok(Vec::new()))].into(),
+        ..Observation::default()
+    }
+}
+
+#[test]
+fn addons_of_a_new_cluster_come_in_order() {
+    let plan = planned(&with_addons(), &nothing());
+    for builtin in [POLICY, STORAGE] {
+        assert_requires(&plan, WEB, builtin);
+        assert_follows(&plan, builtin, "create shop/w/2/worker");
+        let after = plan.steps[at(&plan, builtin)].after.iter();
+        let verbs: Vec<_> = after.map(|it| plan.steps[*it as usize].verb).collect();
+        assert_eq!(verbs, [Verb::Init], "a worker that fails does not stop it");
+    }
+    assert_requires(&plan, APP, WEB);
+    assert_follows(&plan, WEB, "create shop/cp/3/control-plane");
+}
+
+#[test]
+fn only_a_changed_or_unfinished_addon_is_updated() {
+    let mut manifest = with_addons();
+    let mut observed = built(&manifest);
+    assert_eq!(titles(&planned(&manifest, &observed)), [""; 0]);
+    manifest.spec.addons[0].digest = Some("edited".to_owned());
+    let plan = planned(&manifest, &observed);
+    assert_eq!(titles(&plan), ["update shop/addon.web"]);
+    assert!(plan.steps[0].reason.ends_with("stay in the cluster"));
+    manifest.spec.addons[0].prune = true;
+    assert!(
+        planned(&manifest, &observed).steps[0]
+            .reason
+            .contains("DELETED")
+    );
+
+    // The edit was applied in part, and is reverted.
+    let web = view(&mut observed).addons.installed.get_mut("web");
+    web.unwrap().fingerprint = None;
+    let plan = planned(&with_addons(), &observed);
+    assert_eq!(titles(&plan), ["update shop/addon.web"]);
+}
+
+#[test]
+fn addon_that_leaves_the_manifest_stays() {
+    let mut manifest = with_addons();
+    let observed = built(&manifest);
+    manifest.spec.addons.remove(0);
+    let plan = planned(&manifest, &observed);
+    assert!(plan.is_empty() && plan.held.is_empty(), "{plan:?}");
+    let kept: Vec<_> = plan.kept.iter().map(|it| it.resource.as_str()).collect();
+    assert_eq!(kept, ["shop/addon.web"]);
+}
+
+#[test]
+fn object_that_leaves_an_addon_is_named() {
+    let mut manifest = with_addons();
+    manifest.spec.addons[0].objects = ["Secret a/key", "Service a/web"].map(String::from).into();
+    let observed = built(&manifest);
+    assert_eq!(planned(&manifest, &observed).kept, []);
+    manifest.spec.addons[0].objects.remove(0);
+    assert_eq!(planned(&manifest, &observed).kept[0].reason, "Secret a/key");
+}
+
+#[test]
+fn addons_that_cannot_be_read_block_only_themselves() {
+    let mut manifest = with_addons();
+    let mut observed = built(&manifest);
+    let addons = &mut view(&mut observed).addons;
+    addons.installed.clear();
+    addons.unknown = Some("timeout".to_owned());
+    manifest.spec.node_pools[1].count = Some(3);
+    let plan = planned(&manifest, &observed);
+    at(&plan, "create shop/w/3/worker");
+    assert!(plan.steps.iter().all(|step| step.kind != Kind::Addon));
+    let reasons: Vec<_> = plan.held.iter().map(|it| it.reason.as_str()).collect();
+    assert_eq!(reasons, ["the state of the add-on is unknown: timeout"; 4]);
+}
+
+#[test]
+fn check_refuses_careless_steps_of_addons() {
+    let sound = planned(&with_addons(), &nothing());
+    let refuses = |text: &str, change: &dyn Fn(&mut Vec<Step>)| {
+        let mut plan = sound.clone();
+        change(&mut plan.steps);
+        let policy = Policy {
+            declared: 3,
+            scale_down: false,
+            force: false,
+        };
+        let problems = check(&plan, &nothing(), EtcdVersion::new(3, 6, 11), &policy);
+        let is_named = problems.iter().any(|it| it.text.contains(text));
+        assert!(is_named, "{text}: {problems:?}");
+    };
+    let (policy, app) = (at(&sound, POLICY), at(&sound, APP));
+    refuses("only created", &|steps| steps[app].verb = Verb::Delete);
+    refuses(WEB, &|steps| steps[app].after.clear());
+    refuses("wait for init", &|steps| steps[policy].after.clear());
+    refuses("waits for an add-on", &|steps| {
+        let mut other = steps[0].clone();
+        other.resource = ResourceId::new("shop/network.a/hel1");
+        other.settled = vec![app as u32];
+        steps.push(other);
+    });
+}
