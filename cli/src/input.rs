@@ -1,5 +1,7 @@
 //! Reads manifests, scenarios and observations from files, and collects all diagnostics.
 
+mod addon_files;
+mod addon_workloads;
 mod bases;
 mod chaos;
 mod dump;

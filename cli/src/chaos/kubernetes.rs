@@ -10,6 +10,7 @@ use crate::terminal;
 use clap::ValueEnum as _;
 use quorate_manifest::yaml::document_text;
 use serde_json::{Value, json};
+use quorate_manifest::diagnostic::{Finding, Path as Place};
 use std::collections::BTreeMap;
 use std::path::{Component, Path};
 
@@ -68,6 +69,13 @@ fn read_files(args: &ChaosArgs) -> Result<Vec<(String, Vec<u8>)>, Vec<CheckedInp
     }
     let mut files = Vec::new();
     for one in checked {
+        let manifest = one.load(args.cluster.as_deref()).manifest;
+        if manifest.is_some_and(|it| it.spec.addons.iter().any(|addon| addon.chart.is_some())) {
+            let message = "the Job cannot render the charts of `spec.addons`";
+            let finding = Finding::error("objects-unreadable", &Place::root(), message);
+            let fix = "in a copy of the manifest, replace each `chart` by `files` with the output of `helm template`";
+            return Err(vec![one.with_error(finding.fix(fix))]);
+        }
         files.push((one.name, one.bytes));
         let named = one.bases.into_iter().chain(one.included);
         files.extend(named.map(|it| (it.path, it.bytes)));

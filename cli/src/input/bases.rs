@@ -1,5 +1,6 @@
 //! Gives a manifest the files that it extends, and the environment for its variables.
 
+use super::addon_files::digests;
 use super::file::read;
 use super::object_files::IncludedFile;
 use super::paths::{below, directory, is_out_of_bounds};
@@ -60,12 +61,17 @@ fn load_reading(
     )
 }
 
-/// The bytes of a manifest and of all that it extends, to notice a change. None if it cannot be read.
+/// The bytes of a manifest and of all that it extends or installs, to notice a change. None if it cannot be read.
 pub(crate) fn all_bytes(file: &Path, cluster: Option<&str>) -> Option<Vec<u8>> {
     let (name, mut bytes) = read(file).ok()?;
     // The service asks every second, and most manifests have no need to be parsed for it.
-    if String::from_utf8_lossy(&bytes).contains("extends") {
-        for base in load_files(&name, &bytes, cluster).1 {
+    let text = String::from_utf8_lossy(&bytes);
+    if text.contains("extends") || text.contains("addons") {
+        let (loaded, bases) = load_files(&name, &bytes, cluster);
+        if let Some(manifest) = &loaded.manifest {
+            bytes.extend(digests(manifest, &directory(file)).bytes());
+        }
+        for base in bases {
             bytes.push(0);
             bytes.extend(base.bytes);
         }

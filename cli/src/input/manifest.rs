@@ -1,12 +1,14 @@
 //! Parses and validates a manifest.
 
+use super::addon_files::read_addons;
+use super::addon_workloads::addon_objects;
 use super::bases::load_files;
-use super::object_files::{include, read_all};
+use super::object_files::{IncludedFile, include, read_all};
 use super::paths::directory;
 use super::{CheckedInput, without_adapter};
 use crate::input::measured_data::MeasuredData;
 use quorate_kubernetes::at_object;
-use quorate_manifest::diagnostic::{Finding, Severity};
+use quorate_manifest::diagnostic::{Finding, Path as Place, Severity};
 use quorate_manifest::manifest::{Manifest, Resilience};
 use quorate_validate::validate;
 use std::path::Path;
@@ -41,16 +43,19 @@ pub(super) fn manifest_of(
     if let Some(manifest) = &mut loaded.manifest {
         data.put(manifest);
         let entries = manifest.spec.workloads.len();
-        let mut findings = Vec::new();
-        if purpose != ManifestPurpose::Build {
-            match read_all(manifest, &directory(Path::new(&name))) {
-                Ok(files) => (findings, included) = (include(manifest, &files), files),
-                Err(finding) => findings.push(*finding),
-            }
+        let has_sources = !manifest.spec.workloads_from.is_empty();
+        let mut findings = invalid_addons(manifest);
+        if is_sound(&findings) {
+            included = read_named_files(manifest, &directory(Path::new(&name)), purpose, &mut findings);
         }
         if is_sound(&findings) {
             let found = findings_of(manifest, purpose).into_iter();
             findings.extend(found.map(|it| at_object(manifest, entries, it)));
+        }
+        for finding in &mut findings {
+            if !has_sources && finding.path.as_str() == "spec.workloadsFrom" {
+                finding.path = Place::root().field("spec").field("addons");
+            }
         }
         let findings = quorate_claudie::with_possible_fixes(&loaded, findings);
         loaded = loaded.with_findings(findings);
@@ -66,6 +71,35 @@ pub(super) fn manifest_of(
     }
 }
 
+/// Add-ons are validated before their files are read and their fields are passed to Helm.
+fn invalid_addons(manifest: &Manifest) -> Vec<Finding> {
+    if manifest.spec.addons.is_empty() {
+        return Vec::new();
+    }
+    let mut findings = validate(manifest);
+    findings.retain(|one| one.path.as_str().starts_with("spec.addons"));
+    findings
+}
+
+/// Reads the files of `addons` and `workloadsFrom` as far as the purpose needs them. Returns those with workloads.
+fn read_named_files(manifest: &mut Manifest, folder: &Path, purpose: ManifestPurpose, findings: &mut Vec<Finding>) -> Vec<IncludedFile> {
+    let unusable = read_addons(manifest, folder);
+    if purpose == ManifestPurpose::Build {
+        // Only the add-on's own step fails, so that repairs continue.
+        let severity = Severity::Warning;
+        findings.extend(unusable.into_iter().map(|one| Finding { severity, ..one }));
+        return Vec::new();
+    }
+    findings.extend(unusable);
+    let read = read_all(manifest, folder).map_err(|finding| findings.push(*finding));
+    let mut files = read.unwrap_or_default();
+    if is_sound(findings) {
+        files.extend(addon_objects(manifest, folder, findings));
+        findings.extend(include(manifest, &files));
+    }
+    files
+}
+
 fn is_sound(findings: &[Finding]) -> bool {
     findings.iter().all(|one| one.severity != Severity::Error)
 }
@@ -75,7 +109,7 @@ fn findings_of(manifest: &Manifest, purpose: ManifestPurpose) -> Vec<Finding> {
         return validate(&without_objectives(manifest));
     }
     let mut findings = validate(manifest);
-    if !manifest.spec.workloads_from.is_empty() {
+    if !manifest.spec.workloads_from.is_empty() || !manifest.spec.addons.is_empty() {
         // Without their objects, the workloads are not complete.
         findings.retain(|one| !one.path.as_str().starts_with("spec.workloads"));
     }

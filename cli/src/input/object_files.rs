@@ -4,15 +4,15 @@ use super::file::{FileError, bytes_up_to};
 use super::paths::below;
 use quorate_kubernetes::{ObjectFile, import};
 use quorate_manifest::diagnostic::{Finding, Path as Place};
-use quorate_manifest::manifest::Manifest;
+use quorate_manifest::manifest::{Addon, Manifest, NamespacedSource, WorkloadSource};
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
 /// The limit for all files together. The objects of large charts have a few megabytes.
-const ALL_BYTES: usize = 64 << 20;
+pub(super) const ALL_BYTES: usize = 64 << 20;
 /// The most files and folders that are looked at.
-const ENTRIES_MAX: usize = 10_000;
+pub(super) const ENTRIES_MAX: usize = 10_000;
 
 /// Files that mark a folder whose objects a tool has to render first, and the command for that.
 pub(super) const NOT_RENDERED: [(&str, &str); 3] = [
@@ -26,14 +26,26 @@ pub(super) const NOT_RENDERED: [(&str, &str); 3] = [
 pub(crate) struct IncludedFile {
     /// Its path from the manifest.
     pub(crate) name: String,
-    /// Its path from the current folder.
+    /// Its path from the current folder. It is empty for the output of Helm.
     pub(crate) path: String,
     pub(crate) bytes: Vec<u8>,
 }
 
+impl IncludedFile {
+    /// Whether it exists as a file, unlike the objects that Helm has rendered for an add-on.
+    pub(crate) fn is_on_disk(&self) -> bool {
+        !self.path.is_empty()
+    }
+}
+
+/// What messages call the objects of an add-on's chart.
+pub(super) fn rendered_name(addon: &Addon) -> String {
+    format!("helm template {}", addon.name)
+}
+
 /// Why the files with workloads were not read.
 #[derive(Debug, thiserror::Error)]
-enum ObjectFilesError {
+pub(super) enum ObjectFilesError {
     #[error(transparent)]
     File(#[from] FileError),
     #[error("these files total more than {} MiB", ALL_BYTES >> 20)]
@@ -51,7 +63,7 @@ enum ObjectFilesError {
 }
 
 impl ObjectFilesError {
-    fn fix(&self) -> String {
+    pub(super) fn fix(&self) -> String {
         match self {
             Self::File(_) => "check the path: it is relative to the manifest".to_owned(),
             Self::TooLarge => "list only the files that contain workloads".to_owned(),
@@ -69,10 +81,16 @@ impl ObjectFilesError {
 
 /// Puts the workloads of these files into a manifest that names any.
 pub(crate) fn include(manifest: &mut Manifest, files: &[IncludedFile]) -> Vec<Finding> {
-    if manifest.spec.workloads_from.is_empty() {
+    let mut sources = manifest.spec.workloads_from.clone();
+    for addon in &manifest.spec.addons {
+        for path in addon.files.iter().cloned().chain([rendered_name(addon)]) {
+            let namespace = addon.namespace.clone();
+            sources.push(WorkloadSource::Namespaced(NamespacedSource { path, namespace }));
+        }
+    }
+    if sources.is_empty() {
         return Vec::new();
     }
-    let sources = manifest.spec.workloads_from.clone();
     let (mut named, mut seen) = (Vec::new(), BTreeSet::new());
     for source in &sources {
         let namespace = source.namespace();
@@ -114,7 +132,7 @@ pub(super) fn read_all(
 }
 
 /// The file itself, or all JSON and YAML in a folder and below it.
-fn files_below(base: &Path, named: &Path) -> Result<Vec<PathBuf>, ObjectFilesError> {
+pub(super) fn files_below(base: &Path, named: &Path) -> Result<Vec<PathBuf>, ObjectFilesError> {
     if !base.join(named).is_dir() {
         return Ok(vec![named.to_owned()]);
     }

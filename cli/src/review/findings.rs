@@ -75,7 +75,7 @@ pub(super) fn unknown(judged: &JudgedCampaign, files: &[CheckedInput]) -> Vec<Sa
         let nearest = files.iter().filter(|it| it.name == file).chain(files);
         let own = nearest
             .flat_map(|it| &it.included)
-            .find(|it| it.name == input.file);
+            .find(|it| it.name == input.file && it.is_on_disk());
         let (file, line) = own.map_or((file, 1), |it| (it.path.as_str(), input.line.max(1)));
         let span = TextSpan {
             line,
@@ -136,7 +136,7 @@ fn failure<'a>(
     let workload = (loaded.manifest.as_ref()).and_then(|it| workload_at(it, place.as_str()));
     let object_file = workload.and_then(|(_, workload)| {
         let object = workload.object.as_ref()?;
-        let own = file.included.iter().find(|it| it.name == object.file)?;
+        let own = file.included.iter().find(|it| it.name == object.file && it.is_on_disk())?;
         (diagnostic.span.line, diagnostic.span.column) = (object.line, 1);
         if let Some(template) = &object.template {
             diagnostic.finding.why = format!("Helm rendered this object from {template}");

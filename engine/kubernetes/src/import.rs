@@ -42,9 +42,11 @@ pub struct ObjectFile<'a> {
     pub bytes: &'a [u8],
 }
 
-/// Puts the workloads of these files into a manifest, in place of its `workloadsFrom`.
+/// Puts the workloads of these files into a manifest, in place of its `workloadsFrom` and `addons`.
 pub fn import(manifest: &mut Manifest, files: &[ObjectFile<'_>]) -> Vec<Finding> {
+    let needs_workloads = !manifest.spec.workloads_from.is_empty() || manifest.spec.addons.is_empty();
     manifest.spec.workloads_from.clear();
+    manifest.spec.addons.clear();
     let mut objects = Objects::default();
     for file in files {
         let input = InputFile {
@@ -75,14 +77,14 @@ pub fn import(manifest: &mut Manifest, files: &[ObjectFile<'_>]) -> Vec<Finding>
         findings: Vec::new(),
         unknown: Vec::new(),
     };
-    if sources.is_empty() && objects.custom.is_empty() {
+    if !sources.is_empty() || !objects.custom.is_empty() {
+        add_workloads(manifest, &input, &mut found);
+    } else if needs_workloads {
         let message = "these files have no Deployment, StatefulSet, DaemonSet or Job";
         let fix = "name the files that you apply, or the output of Helm or Kustomize";
         found
             .findings
             .push(Finding::error("no-workloads", &sources_path(), message).fix(fix));
-    } else {
-        add_workloads(manifest, &input, &mut found);
     }
     unknown::validate(manifest, &sources, &mut found);
     services::resolve(manifest, &sources, &mut found);

@@ -4,6 +4,7 @@
 //! run and what depends on them. [`Objects::unknown`] lists what it does not understand.
 //! Must not know what a failure does, nor where the bytes come from.
 
+mod addon;
 mod admission;
 mod autoscaling;
 mod classification;
@@ -32,6 +33,7 @@ mod webhook;
 #[cfg(test)]
 mod tests;
 
+pub use addon::{HelmInput, ObjectId, whole_objects};
 pub use autoscaling::NodePool;
 pub use classification::{Class, class_of_field, class_of_kind};
 pub use controller::{Autoscaler, Controller, JobRetry, PriorityClass};

@@ -118,7 +118,7 @@ pub(super) fn is_label(text: &str) -> bool {
     !text.is_empty() && text.chars().all(inner) && !text.starts_with('-') && !text.ends_with('-')
 }
 
-fn label(path: &Path, what: &str, name: &str, max: usize, found: &mut Vec<Finding>) {
+pub(super) fn label(path: &Path, what: &str, name: &str, max: usize, found: &mut Vec<Finding>) {
     if !is_label(name) {
         let message = format!("`{name}` cannot be the name of a {what}");
         found.push(

@@ -4,10 +4,12 @@
 //! Does not know what the requests are about.
 
 mod authorities;
+mod background;
 mod clients;
 pub(crate) mod concurrent;
 mod credentials;
 mod known;
+mod local_api;
 mod pem;
 mod route;
 mod turns;
@@ -16,6 +18,8 @@ pub use authorities::ClusterAuthorities;
 #[cfg(test)]
 pub(crate) use credentials::tests::test_credentials;
 pub(crate) use credentials::{ClientCredentials, ClusterCredentials};
+use background::BackgroundTasks;
+pub(crate) use local_api::LocalApi;
 use known::KnownCa;
 pub use known::KnownCluster;
 pub(crate) use pem::Certificates;
@@ -55,6 +59,8 @@ pub struct ClusterAccess<R> {
     /// The cluster's network, once it is read.
     pub(crate) network: OnceCell<ClusterNetwork>,
     pub(crate) turns: NodeTurns,
+    /// The add-ons that are being applied.
+    pub(crate) background: BackgroundTasks,
     known: KnownCluster,
     /// The cluster's certificate authorities, once they are known.
     ca: Mutex<KnownCa>,
@@ -82,6 +88,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             tried: Mutex::default(),
             network: OnceCell::new(),
             turns: NodeTurns::default(),
+            background: BackgroundTasks::default(),
             known: KnownCluster::default(),
             ca: Mutex::default(),
             cache: Mutex::default(),

@@ -1,23 +1,36 @@
-//! Cluster add-ons: installs the network plugin and replicated storage, and spreads CoreDNS.
+//! Cluster add-ons: installs the network plugin, replicated storage, and the add-ons of the manifest, and spreads CoreDNS.
 //!
 //! The modules below make the objects, in pure functions. This file applies them and marks what is
 //! installed.
 
+mod addon_mark;
 mod apply;
+mod builtin;
 mod checksums;
 mod cluster_dns;
 mod cni;
 mod controllers;
+mod helm;
+mod helm_history;
+mod install;
 mod installed;
 mod longhorn;
 mod manifest_text;
 mod mark;
 pub(crate) mod node_labels;
+mod release_edits;
+mod release_files;
 mod releases;
+mod readiness;
+mod rollout;
 mod rook;
 mod versions;
 
+pub(crate) use addon_mark::observe_addons;
+pub use helm::check_helm;
+pub(crate) use install::{ADDON_WAIT, AddonCall};
 pub(crate) use apply::FIELD_MANAGER;
+pub use builtin::preflight_builtin;
 pub(crate) use cluster_dns::dns_machines;
 pub(crate) use mark::{STORAGE_MARK, marked_fingerprint};
 pub use releases::preflight;

@@ -204,6 +204,15 @@ impl<R: JobRunner> ClusterAdapter<R> {
             return Err(ApiError::new(ErrorClass::Invalid, message));
         };
         match &resource.spec {
+            ResourceSpec::Addon(addon) => {
+                let call = addons::AddonCall {
+                    addresses: &call.addresses,
+                    name: &addon.name,
+                    fingerprint: resource.spec.fingerprint(),
+                    wait: addons::ADDON_WAIT,
+                };
+                self.access.install_addon(&call).await
+            }
             ResourceSpec::StoragePool { .. } => {
                 self.access.install_storage(call, &resource.spec).await
             }

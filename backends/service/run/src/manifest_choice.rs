@@ -30,11 +30,13 @@ pub(crate) async fn open(
         return open_first(settings, newest, store, metrics).await;
     };
     let last = with_pause_of(last, newest);
-    if last != *newest {
-        match open_changed(settings, newest, store, metrics).await {
-            Ok(world) => return Ok(world),
-            Err(problems) => report_unused(settings, &problems, metrics),
-        }
+    if last == *newest {
+        // The last one may come from the state, which lacks the files of add-ons.
+        return open_with(settings, newest, store).await;
+    }
+    match open_changed(settings, newest, store, metrics).await {
+        Ok(world) => return Ok(world),
+        Err(problems) => report_unused(settings, &problems, metrics),
     }
     open_with(settings, &last, store).await
 }

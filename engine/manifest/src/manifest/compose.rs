@@ -1,7 +1,7 @@
 //! One document from several files and from variables: `extends`, `variables`, and `x-` keys.
 //!
 //! Works on trees, so every value keeps the place where it was written. Knows no field below `spec` but
-//! `workloadsFrom`, whose paths are relative to their file.
+//! `workloadsFrom` and `addons`, whose paths are relative to their file.
 
 mod bases;
 mod merge;

@@ -7,6 +7,7 @@ use kube::api::{ApiResource, DeleteParams, DynamicObject, Patch, PatchParams, Po
 use kube::core::GroupVersionKind;
 use kube::{Api, Client};
 use quorate_hosts::JobRunner;
+use quorate_kubernetes::ObjectId;
 use quorate_model::call::{ApiError, ErrorClass};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -31,11 +32,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         objects: &[Value],
     ) -> Result<(), ApiError> {
         let client = self.api(addresses).await?;
-        let mut kinds = ApiKinds::new();
-        for object in ordered(objects) {
-            apply(&client, &mut kinds, object).await?;
-        }
-        Ok(())
+        ObjectClient::new(&client).apply_all(objects, "default").await
     }
 }
 
@@ -53,36 +50,73 @@ fn ordered(objects: &[Value]) -> Vec<&Value> {
     all
 }
 
-async fn apply(client: &Client, kinds: &mut ApiKinds, object: &Value) -> Result<(), ApiError> {
-    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    let (version, kind) = (text(&object["apiVersion"]), text(&object["kind"]));
-    let name = text(&object["metadata"]["name"]);
-    let (plural, namespaced) = api_kind(client, kinds, &version, &kind).await?;
-    let (group, short) = version.rsplit_once('/').unwrap_or(("", &version));
-    let gvk = GroupVersionKind::gvk(group, short, &kind);
-    let resource = ApiResource::from_gvk_with_plural(&gvk, &plural);
-    let api: Api<DynamicObject> = if namespaced {
-        let namespace = object["metadata"]["namespace"]
-            .as_str()
-            .unwrap_or("default");
-        Api::namespaced_with(client.clone(), namespace, &resource)
-    } else {
-        Api::all_with(client.clone(), &resource)
-    };
-    let mut done = apply_patch(&api, &name, object).await;
-    if kind == "StorageClass" && matches!(&done, Err(error) if is_immutable_field(error)) {
-        done = replace(&api, &name, object).await;
-    }
-    done.map_err(|error| ApiError {
-        detail: format!("{kind} {name}: {}", error.detail),
-        ..error
-    })
+/// Reads and writes objects of any kind.
+pub(super) struct ObjectClient {
+    client: Client,
+    kinds: ApiKinds,
+    /// The owner of the fields that are applied.
+    pub(super) manager: String,
 }
 
-async fn apply_patch(api: &Api<DynamicObject>, name: &str, object: &Value) -> Result<(), ApiError> {
-    let params = PatchParams::apply(FIELD_MANAGER).force();
+impl ObjectClient {
+    pub(super) fn new(client: &Client) -> Self {
+        Self { client: client.clone(), kinds: ApiKinds::new(), manager: FIELD_MANAGER.to_owned() }
+    }
+
+    async fn api(&mut self, id: &ObjectId) -> Result<Api<DynamicObject>, ApiError> {
+        let (plural, namespaced) = api_kind(&self.client, &mut self.kinds, &id.api_version, &id.kind).await?;
+        let version = id.api_version.rsplit('/').next().unwrap_or_default();
+        let gvk = GroupVersionKind::gvk(id.group(), version, &id.kind);
+        let resource = ApiResource::from_gvk_with_plural(&gvk, &plural);
+        Ok(match namespaced {
+            true => Api::namespaced_with(self.client.clone(), &id.namespace, &resource),
+            false => Api::all_with(self.client.clone(), &resource),
+        })
+    }
+
+    /// None if the object or its kind does not exist.
+    pub(super) async fn get(&mut self, id: &ObjectId) -> Result<Option<Value>, ApiError> {
+        let api = match self.api(id).await {
+            Err(error) if error.class == ErrorClass::Busy => return Ok(None),
+            api => api?,
+        };
+        let found = with_timeout(REQUEST_TIMEOUT, false, api.get_opt(&id.name)).await?;
+        Ok(found.map(|it| serde_json::to_value(it).expect("plain data")))
+    }
+
+    /// Merges fields into an object, if it exists.
+    pub(super) async fn merge(&mut self, id: &ObjectId, fields: &Value) -> Result<(), ApiError> {
+        let (api, params, patch) = (self.api(id).await?, PatchParams::default(), Patch::Merge(fields));
+        match with_timeout(REQUEST_TIMEOUT, true, api.patch(&id.name, &params, &patch)).await {
+            Err(error) if error.class != ErrorClass::NotFound => Err(error),
+            _ => Ok(()),
+        }
+    }
+
+    /// Applies objects. Those that name no namespace go into `namespace`.
+    pub(super) async fn apply_all(&mut self, objects: &[Value], namespace: &str) -> Result<(), ApiError> {
+        let params = PatchParams::apply(&self.manager).force();
+        for object in ordered(objects) {
+            let id = ObjectId::of(object, namespace);
+            let api = self.api(&id).await?;
+            let mut done = apply_patch(&api, &id.name, &params, object).await;
+            // A class of the user is never deleted.
+            let is_own_class = id.kind == "StorageClass" && self.manager == FIELD_MANAGER;
+            if is_own_class && matches!(&done, Err(error) if is_immutable_field(error)) {
+                done = replace(&api, &id.name, &params, object).await;
+            }
+            done.map_err(|error| ApiError {
+                detail: format!("{} {}: {}", id.kind, id.name, error.detail),
+                ..error
+            })?;
+        }
+        Ok(())
+    }
+}
+
+async fn apply_patch(api: &Api<DynamicObject>, name: &str, params: &PatchParams, object: &Value) -> Result<(), ApiError> {
     let patch = Patch::Apply(object);
-    let done = with_timeout(REQUEST_TIMEOUT, true, api.patch(name, &params, &patch)).await;
+    let done = with_timeout(REQUEST_TIMEOUT, true, api.patch(name, params, &patch)).await;
     done.map(drop)
 }
 
@@ -97,7 +131,7 @@ fn is_immutable_field(error: &ApiError) -> bool {
 
 /// Deletes a storage class and creates it again, which does not affect existing volumes. A dry run
 /// shows first that the API server accepts the new one.
-async fn replace(api: &Api<DynamicObject>, name: &str, object: &Value) -> Result<(), ApiError> {
+async fn replace(api: &Api<DynamicObject>, name: &str, params: &PatchParams, object: &Value) -> Result<(), ApiError> {
     let new: DynamicObject = serde_json::from_value(object.clone())
         .map_err(|error| ApiError::new(ErrorClass::Invalid, error.to_string()))?;
     let trial = PostParams {
@@ -115,7 +149,7 @@ async fn replace(api: &Api<DynamicObject>, name: &str, object: &Value) -> Result
         api.delete(name, &DeleteParams::default()),
     )
     .await?;
-    apply_patch(api, name, object).await
+    apply_patch(api, name, params, object).await
 }
 
 /// Looks up a kind in the API server.

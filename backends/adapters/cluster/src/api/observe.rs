@@ -2,19 +2,22 @@
 
 use super::budgets::{BudgetIndex, ListedBudget, blocking_budgets, budgets};
 use super::error::with_timeout;
+use super::identity::missing_identity;
 use super::node_state::{is_control_plane, is_drained, node_ready, unschedulable};
 use super::pages::{PAGE_TIMEOUT, Pages};
 use super::pod_state::{has_ended, is_evictable, is_unschedulable, milli, pod_requests};
 use super::pods::{pods_view, related_objects};
+use super::policies::{has_policies, unenforced};
 use super::taints::evicting_taints_of;
 use crate::access::PublicAddresses;
-use crate::addons::{STORAGE_MARK, dns_machines, marked_fingerprint};
+use crate::addons::{STORAGE_MARK, dns_machines, marked_fingerprint, observe_addons};
 use crate::{ClusterAccess, names, storage};
+use futures_util::future::OptionFuture;
 use k8s_openapi::api::core::v1::{ConfigMap, Node, Pod};
 use kube::Api;
 use kube::api::ListParams;
 use quorate_hosts::JobRunner;
-use quorate_model::call::{ApiError, ClusterDns, ClusterNetwork, DataView, NodeView, PodsView};
+use quorate_model::call::{AddonsView, ApiError, ClusterDns, ClusterNetwork, DataView, NodeView, PodsView, UnenforcedPolicies};
 use quorate_model::resource::ResourceId;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -41,8 +44,10 @@ pub(crate) struct KubernetesView {
     pub(crate) pending_pods: u32,
     pub(crate) pods: Option<PodsView>,
     pub(crate) storage: Option<u64>,
+    pub(crate) addons: AddonsView,
     pub(crate) data: DataView,
     pub(crate) dns: Option<ClusterDns>,
+    pub(crate) unenforced_policies: Option<UnenforcedPolicies>,
     pub(crate) network: Option<ClusterNetwork>,
 }
 
@@ -76,8 +81,12 @@ impl<R: JobRunner> ClusterAccess<R> {
                 Scope::WithData | Scope::WithoutData => None,
             }
         };
-        let (related, nodes, budgets, mark, data, dns, network) = tokio::join!(
+        let policies = async { Ok(scope != Scope::WithoutData && has_policies(&client).await?) };
+        let addons = OptionFuture::from((scope != Scope::WithoutData).then(|| Box::pin(observe_addons(&client))));
+        let (related, addons, policies, nodes, budgets, mark, data, dns, network) = tokio::join!(
             related,
+            addons,
+            policies,
             Pages::nodes(&client),
             budgets(&client),
             with_timeout(PAGE_TIMEOUT, false, marks.get_opt(STORAGE_MARK)),
@@ -99,6 +108,8 @@ impl<R: JobRunner> ClusterAccess<R> {
         });
         Ok(KubernetesView {
             pods: placed,
+            addons: addons.unwrap_or_default(),
+            unenforced_policies: unenforced(self.cluster(), &view.nodes, &pods, policies),
             storage: mark?.as_ref().map(marked_fingerprint),
             data: data.unwrap_or_default(),
             dns: dns?.map(|on_each_node| ClusterDns {
@@ -143,6 +154,7 @@ fn view(cluster: &str, nodes: &[Node], pods: &[Pod], budgets: &[ListedBudget]) -
             pods: here.iter().filter(|pod| is_evictable(pod)).count() as u32,
             load_permille: load_permille(node, here),
             budgets: blocking_budgets(&budgets, here),
+            missing: missing_identity(node),
             evicting_taints: evicting_taints_of(node),
         });
     }

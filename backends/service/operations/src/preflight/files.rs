@@ -24,7 +24,14 @@ pub(super) async fn missing_files(
     };
     let installs_network = installs(Kind::ControlPlane).is_some();
     let pool = installs(Kind::StoragePool).and_then(|step| Some(&step.desired.as_ref()?.spec));
-    let releases = quorate_cluster::addons::preflight(manifest, installs_network, pool).await;
+    let mut releases = quorate_cluster::addons::preflight(manifest, installs_network, pool).await;
+    for step in &plan.steps {
+        if let Some(ResourceSpec::Addon(addon)) = step.desired.as_ref().map(|it| &it.spec)
+            && let Some(builtin) = addon.builtin
+        {
+            releases.extend(quorate_cluster::addons::preflight_builtin(manifest, builtin).await);
+        }
+    }
     let releases = releases.into_iter().map(|(field, fault)| PreflightProblem {
         what: format!("{field}: {}", fault.detail),
         fix: "specify a file with the Kubernetes objects of a release; relative paths start at the current \
@@ -32,6 +39,14 @@ pub(super) async fn missing_files(
             .to_owned(),
     });
     let mut found: Vec<PreflightProblem> = releases.collect();
+    if installs(Kind::Addon).is_some()
+        && manifest.spec.addons.iter().any(|it| it.chart.is_some())
+        && let Err(error) = quorate_cluster::addons::check_helm().await
+    {
+        // The other steps of the plan may be repairs, so this does not stop it.
+        let why = plain(&error.detail);
+        messages.write(&format!("warning: charts require Helm 3.13 or later in PATH, but {why}\n"));
+    }
     let prepares = installs(Kind::Host).is_some();
     let Some(kubernetes) = manifest.spec.kubernetes.as_ref().filter(|_| prepares) else {
         return found;

@@ -189,23 +189,30 @@ pub(super) fn as_seen_from_the_manifest(Layer { path, mut root }: Layer) -> Yaml
     for name in IDENTITY {
         root.take(name);
     }
-    let paths = root
-        .get_mut("spec")
-        .and_then(|it| it.get_mut("workloadsFrom"));
-    if let Some(YamlValue::Sequence(items)) = paths.map(|node| &mut node.value) {
-        let rebase = |node: &mut YamlNode| {
-            if let YamlValue::Scalar { text, .. } = &mut node.value {
-                *text = beside(&path, text);
-            }
-        };
-        for item in items {
-            match item.get_mut("path") {
-                Some(field) => rebase(field),
-                None => rebase(item),
-            }
-        }
+    let paths: [&[&str]; 5] = [
+        &["spec", "workloadsFrom"],
+        &["spec", "workloadsFrom", "path"],
+        &["spec", "addons", "files"],
+        &["spec", "addons", "valuesFiles"],
+        &["spec", "addons", "chart", "path"],
+    ];
+    for fields in paths {
+        rebase(&mut root, fields, &path);
     }
     root
+}
+
+/// Makes the paths that `file` has under these fields relative to the manifest, in all items of lists.
+fn rebase(node: &mut YamlNode, fields: &[&str], file: &str) {
+    if let YamlValue::Sequence(items) = &mut node.value {
+        items.iter_mut().for_each(|item| rebase(item, fields, file));
+    } else if let [field, rest @ ..] = fields {
+        if let Some(inner) = node.get_mut(field) {
+            rebase(inner, rest, file);
+        }
+    } else if node.scalar() != Some(YamlScalar::Null) && let YamlValue::Scalar { text, .. } = &mut node.value {
+        *text = beside(file, text);
+    }
 }
 
 /// The path of what a file names, without `.` and with `..` only at its beginning.

@@ -1,0 +1,114 @@
+//! The mark of an add-on: a ConfigMap that says what was applied, and whether it became ready.
+
+use super::apply::{FIELD_MANAGER, ObjectClient, REQUEST_TIMEOUT};
+use crate::api::with_timeout;
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::api::{ListParams, Patch, PatchParams};
+use kube::{Api, Client, ResourceExt as _};
+use quorate_kubernetes::ObjectId;
+use quorate_model::call::{AddonView, AddonsView, ApiError};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use std::collections::BTreeSet;
+use std::time::Duration;
+use tokio::time::{Instant, timeout_at};
+
+const LABEL: &str = "quorate.dev/addon";
+const PREFIX: &str = "quorate-addon-";
+const KEY: &str = "status";
+/// How long an observation checks whether the objects that were left behind still exist.
+const LEFT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// What the cluster records about one add-on.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct AddonMark {
+    /// The fingerprint of the spec whose objects were all applied. None while they are being changed.
+    pub(super) applied: Option<u64>,
+    /// The objects that were not ready yet.
+    pub(super) waiting: Vec<AwaitedObject>,
+    pub(super) objects: Vec<ObjectId>,
+    /// The objects that the add-on no longer has.
+    pub(super) left: Vec<ObjectId>,
+}
+
+/// An object that has to become ready.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct AwaitedObject {
+    pub(super) id: ObjectId,
+    /// Kubernetes deletes it after it has finished.
+    pub(super) expires: bool,
+}
+
+fn marks(client: &Client) -> Api<ConfigMap> {
+    Api::namespaced(client.clone(), "kube-system")
+}
+
+impl AddonMark {
+    /// A damaged mark counts as an unfinished installation.
+    fn of(map: &ConfigMap) -> Self {
+        let text = map.data.as_ref().and_then(|it| it.get(KEY));
+        text.and_then(|it| serde_json::from_str(it).ok()).unwrap_or_default()
+    }
+
+    pub(super) async fn read(client: &Client, addon: &str) -> Result<Self, ApiError> {
+        let (marks, name) = (marks(client), format!("{PREFIX}{addon}"));
+        let found = with_timeout(REQUEST_TIMEOUT, false, marks.get_opt(&name)).await?;
+        Ok(found.as_ref().map(Self::of).unwrap_or_default())
+    }
+
+    pub(super) async fn write(&self, client: &Client, addon: &str) -> Result<(), ApiError> {
+        let (marks, name) = (marks(client), format!("{PREFIX}{addon}"));
+        let patch = Patch::Apply(json!({
+            "apiVersion": "v1", "kind": "ConfigMap",
+            "metadata": {"name": name, "namespace": "kube-system", "labels": {LABEL: addon}},
+            "data": {KEY: json!(self).to_string()},
+        }));
+        let params = PatchParams::apply(FIELD_MANAGER).force();
+        with_timeout(REQUEST_TIMEOUT, true, marks.patch(&name, &params, &patch)).await.map(drop)
+    }
+
+    /// Records the current objects. All earlier ones count as left behind.
+    pub(super) fn set_objects(&mut self, objects: Vec<ObjectId>) {
+        let mut seen: BTreeSet<String> = objects.iter().map(ToString::to_string).collect();
+        self.left.append(&mut self.objects);
+        self.left.retain(|it| seen.insert(it.to_string()));
+        self.objects = objects;
+    }
+
+    /// Forgets the objects that were left behind and are known to be deleted.
+    pub(super) async fn forget_deleted(&mut self, objects: &mut ObjectClient, deadline: Instant) {
+        for id in std::mem::take(&mut self.left) {
+            if Instant::now() >= deadline || !matches!(timeout_at(deadline, objects.get(&id)).await, Ok(Ok(None))) {
+                self.left.push(id);
+            }
+        }
+    }
+}
+
+/// Reads the marks of all add-ons. An error does not fail the observation, because repairs need no add-on.
+pub(crate) async fn observe_addons(client: &Client) -> AddonsView {
+    let (marks, params) = (marks(client), ListParams::default().labels(LABEL));
+    let mut view = AddonsView::default();
+    let maps = match with_timeout(REQUEST_TIMEOUT, false, marks.list(&params)).await {
+        Ok(list) => list.items,
+        Err(error) => {
+            view.unknown = Some(error.detail);
+            return view;
+        }
+    };
+    let (mut objects, deadline) = (ObjectClient::new(client), Instant::now() + LEFT_TIMEOUT);
+    for map in maps {
+        let Some(name) = map.name_any().strip_prefix(PREFIX).map(str::to_owned) else {
+            continue;
+        };
+        let mut mark = AddonMark::of(&map);
+        mark.forget_deleted(&mut objects, deadline).await;
+        let addon = AddonView {
+            fingerprint: mark.applied.filter(|_| mark.waiting.is_empty()),
+            objects: mark.objects.iter().chain(&mark.left).map(ToString::to_string).collect(),
+        };
+        view.installed.insert(name, addon);
+    }
+    view
+}

@@ -1,0 +1,91 @@
+//! The revisions of a Helm release, which Helm stores in Secrets as JSON, compressed and then encoded in base64.
+
+use super::apply::REQUEST_TIMEOUT;
+use crate::api::with_timeout;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use flate2::Compression;
+use flate2::read::{GzDecoder, GzEncoder};
+use k8s_openapi::api::core::v1::Secret;
+use kube::api::{ListParams, Patch, PatchParams};
+use kube::{Api, Client, ResourceExt as _};
+use quorate_manifest::manifest::Addon;
+use quorate_model::call::{ApiError, ErrorClass};
+use serde_json::{Value, json};
+use std::io::{BufReader, Read as _};
+
+/// The number of the last revision that Quorate has started. Later revisions inherit the label.
+pub(super) const STARTED: &str = "quorate.dev/revision";
+
+/// One revision of a release.
+pub(super) struct Revision {
+    pub(super) number: u64,
+    /// Helm's record, which contains the values and the rendered objects.
+    pub(super) release: Value,
+    secret: Secret,
+}
+
+impl Revision {
+    fn of(secret: Secret) -> Option<Self> {
+        let compressed = STANDARD.decode(&secret.data.as_ref()?.get("release")?.0).ok()?;
+        let release: Value = serde_json::from_reader(BufReader::new(GzDecoder::new(&compressed[..]))).ok()?;
+        Some(Self { number: release["version"].as_u64()?, release, secret })
+    }
+
+    fn status(&self) -> &str {
+        self.release["info"]["status"].as_str().unwrap_or_default()
+    }
+
+    /// Whether Quorate has made this revision or an earlier one.
+    pub(super) fn is_managed(&self) -> bool {
+        self.secret.labels().contains_key(STARTED)
+    }
+
+    /// Helm refuses to upgrade a release whose last operation has not ended. If that was Quorate's own, it was
+    /// interrupted, and is recorded as failed. No object of the release changes.
+    pub(super) async fn close_interrupted(&self, client: &Client, addon: &Addon) -> Result<(), ApiError> {
+        if !self.status().starts_with("pending") {
+            return Ok(());
+        }
+        if self.secret.labels().get(STARTED) != Some(&self.number.to_string()) {
+            let message = format!(
+                "another program has not finished its change of this release; see `helm history {} --namespace {}`",
+                addon.name,
+                addon.namespace()
+            );
+            return Err(ApiError::new(ErrorClass::Busy, message));
+        }
+        let mut release = self.release.clone();
+        release["info"]["status"] = json!("failed");
+        release["info"]["description"] = json!("Interrupted");
+        let patch = Patch::Merge(json!({
+            "metadata": {"resourceVersion": self.secret.resource_version(), "labels": {"status": "failed"}},
+            "data": {"release": encoded(&release)},
+        }));
+        let api: Api<Secret> = Api::namespaced(client.clone(), addon.namespace());
+        let (name, params) = (self.secret.name_any(), PatchParams::default());
+        with_timeout(REQUEST_TIMEOUT, true, api.patch(&name, &params, &patch)).await.map(drop)
+    }
+}
+
+/// A release as the data of a Secret, which adds a second layer of base64.
+pub(super) fn encoded(release: &Value) -> String {
+    let (text, mut compressed) = (release.to_string(), Vec::new());
+    let mut encoder = GzEncoder::new(text.as_bytes(), Compression::best());
+    encoder.read_to_end(&mut compressed).expect("it is in memory");
+    STANDARD.encode(STANDARD.encode(compressed))
+}
+
+/// The revisions whose objects may be in the cluster, oldest first: the last deployed one, and all later ones.
+pub(super) async fn live_revisions(client: &Client, addon: &Addon) -> Result<Vec<Revision>, ApiError> {
+    let api: Api<Secret> = Api::namespaced(client.clone(), addon.namespace());
+    let params = ListParams::default().labels(&format!("name={}", addon.name));
+    let mut secrets = with_timeout(4 * REQUEST_TIMEOUT, false, api.list(&params)).await?.items;
+    secrets.retain(|it| it.labels().get("owner").is_some_and(|owner| owner == "helm"));
+    let all: Option<Vec<Revision>> = secrets.into_iter().map(Revision::of).collect();
+    let message = "Helm has stored this release in a format that Quorate cannot read";
+    let mut all = all.ok_or_else(|| ApiError::new(ErrorClass::Invalid, message))?;
+    all.sort_by_key(|it| it.number);
+    let deployed = all.iter().rposition(|it| it.status() == "deployed");
+    Ok(all.split_off(deployed.unwrap_or(0)))
+}

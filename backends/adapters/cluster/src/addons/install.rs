@@ -1,0 +1,162 @@
+//! Answers the call for an add-on: applies it once, and then waits until it is ready.
+//!
+//! Each call is short. The mark records the progress, so the next call continues, also in another process.
+
+use super::addon_mark::{AddonMark, AwaitedObject};
+use super::apply::{FIELD_MANAGER, ObjectClient};
+use super::builtin;
+use super::helm::HelmRelease;
+use super::readiness::{Readiness, readiness};
+use super::rollout::{Rollout, RolloutContent};
+use crate::ClusterAccess;
+use crate::access::PublicAddresses;
+use kube::Client;
+use quorate_hosts::JobRunner;
+use quorate_kubernetes::{HelmInput, whole_objects};
+use quorate_manifest::manifest::{Addon, AddonContent, Builtin};
+use quorate_manifest::text::plain;
+use quorate_model::call::{ApiError, CallResult, ErrorClass, Reply};
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// How long a call waits before it responds with `Busy`.
+pub(crate) const ADDON_WAIT: Duration = Duration::from_secs(15);
+const READY_POLL: Duration = Duration::from_millis(500);
+const TASK_POLL: Duration = Duration::from_millis(10);
+
+/// A request to install one version of an add-on.
+pub(crate) struct AddonCall<'a> {
+    pub(crate) addresses: &'a PublicAddresses,
+    pub(crate) name: &'a str,
+    pub(crate) fingerprint: u64,
+    pub(crate) wait: Duration,
+}
+
+fn invalid(message: impl std::fmt::Display) -> ApiError {
+    ApiError::new(ErrorClass::Invalid, message.to_string())
+}
+
+impl<R: JobRunner> ClusterAccess<R> {
+    /// # Errors
+    /// `Busy`: the add-on is not ready yet. `Invalid`: its content is missing or was refused.
+    pub(crate) async fn install_addon(&self, call: &AddonCall<'_>) -> CallResult {
+        let client = self.api(call.addresses).await?;
+        let result = Box::pin(self.advance_addon(&client, call)).await;
+        self.forget_route_on_error(result.map_err(for_the_journal))
+    }
+
+    async fn advance_addon(&self, client: &Client, call: &AddonCall<'_>) -> CallResult {
+        let deadline = Instant::now() + call.wait;
+        loop {
+            while self.background.is_running(call.name)? {
+                if Instant::now() >= deadline {
+                    let message = "its objects are still being applied, or a hook of its chart is running";
+                    return Err(ApiError::new(ErrorClass::Busy, message));
+                }
+                sleep(TASK_POLL).await;
+            }
+            let mark = AddonMark::read(client, call.name).await?;
+            if mark.applied == Some(call.fingerprint) {
+                return await_objects(client, call.name, mark, deadline).await;
+            }
+            let rollout = self.rollout(client, call).await?;
+            self.background.start(call.name, Box::pin(rollout.run(client.clone(), mark)));
+        }
+    }
+
+    async fn rollout(&self, client: &Client, call: &AddonCall<'_>) -> Result<Rollout, ApiError> {
+        let own = self.manifest.spec.addons.iter().find(|it| it.name == call.name);
+        let content = match (own, Builtin::named(call.name)) {
+            (Some(addon), _) => self.content_of(addon, call.addresses).await?,
+            (None, Some(which)) => {
+                let mut objects = builtin::objects(&self.manifest, which).await?;
+                builtin::respect_existing(client, which, &mut objects).await?;
+                let manager = FIELD_MANAGER.to_owned();
+                RolloutContent::Objects { objects, manager }
+            }
+            (None, None) => return Err(invalid("the manifest has no such add-on")),
+        };
+        Ok(Rollout {
+            name: call.name.to_owned(),
+            namespace: own.map_or("kube-system", Addon::namespace).to_owned(),
+            fingerprint: call.fingerprint,
+            content,
+        })
+    }
+
+    async fn content_of(&self, addon: &Addon, addresses: &PublicAddresses) -> Result<RolloutContent, ApiError> {
+        let files = match &addon.content {
+            AddonContent::Read(files) => files,
+            AddonContent::Unusable(why) => return Err(invalid(why)),
+            AddonContent::NotRead => {
+                return Err(invalid("the state does not store the files of add-ons; run `quorate apply` with the manifest"));
+            }
+        };
+        if let Some(chart) = &addon.chart {
+            let api = self.local_api(addresses).await?;
+            let release = HelmRelease::prepare(addon, HelmInput::of(addon, chart, files), api);
+            let release = release.map_err(|error| invalid(format!("cannot write temporary files for Helm: {error}")))?;
+            return Ok(RolloutContent::Chart(Box::new(release)));
+        }
+        let mut objects = Vec::new();
+        for file in &files.objects {
+            objects.extend(whole_objects(&file.bytes).map_err(invalid)?);
+        }
+        // With a shared owner, an add-on that sets one field of another's object would remove all other fields.
+        let manager = format!("{FIELD_MANAGER}-addon-{}", addon.name);
+        Ok(RolloutContent::Objects { objects, manager })
+    }
+}
+
+async fn await_objects(client: &Client, name: &str, mut mark: AddonMark, deadline: Instant) -> CallResult {
+    let (mut api, mut notes) = (ObjectClient::new(client), Vec::new());
+    let mut result = Ok(());
+    while result.is_ok() && let Some(AwaitedObject { id, expires }) = mark.waiting.first().cloned() {
+        let state = match api.get(&id).await? {
+            Some(object) => readiness(client, &id, &object).await?,
+            None if expires => {
+                notes.push(plain(&format!("{id} has expired, so its result is unknown")));
+                Readiness::Ready
+            }
+            None => {
+                mark.applied = None;
+                Readiness::Waiting("was deleted before it became ready".to_owned())
+            }
+        };
+        match state {
+            Readiness::Ready => drop(mark.waiting.remove(0)),
+            Readiness::Waiting(_) if mark.applied.is_some() && Instant::now() + READY_POLL < deadline => sleep(READY_POLL).await,
+            Readiness::Waiting(why) => result = Err(ApiError::new(ErrorClass::Busy, format!("{id} {why}"))),
+            Readiness::Failed(why) => {
+                // Its expiry must not turn a known failure into a success.
+                mark.waiting[0].expires = false;
+                result = Err(invalid(format!("{id} {why}; delete it to run it again")));
+            }
+        }
+    }
+    mark.write(client, name).await?;
+    result?;
+    let left = |id| plain(&format!("{id} is no longer part of the add-on, and stays in the cluster"));
+    notes.extend(mark.left.iter().map(left));
+    Ok(Reply::Done.with_notes(notes))
+}
+
+/// Makes an error one line without the objects and values that an API server quotes, which can be secret.
+fn for_the_journal(error: ApiError) -> ApiError {
+    let mut detail = error.detail.split_whitespace().collect::<Vec<_>>().join(" ");
+    let class = match error.class {
+        ErrorClass::Auth | ErrorClass::NotFound => ErrorClass::Invalid,
+        // The API server reports an unknown field or a wrong type as an internal error.
+        _ if detail.contains("failed to create typed patch object") => ErrorClass::Invalid,
+        _ if detail.contains("failed calling webhook") => ErrorClass::Busy,
+        class => class,
+    };
+    if let Some(at) = ["{", ", got ", "map["].iter().filter_map(|it| detail.find(it)).min() {
+        let reason = ["field is immutable", "field not declared in schema"].into_iter().find(|it| detail[at..].contains(it));
+        detail.replace_range(at.., &format!(" ... {}", reason.unwrap_or("(values omitted)")));
+    }
+    ApiError { class, detail: plain(&detail), ..error }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,66 @@
+//! Applies the content of an add-on in a background task, so that a slow chart never delays a repair.
+
+use super::addon_mark::{AddonMark, AwaitedObject};
+use super::apply::{ObjectClient, REQUEST_TIMEOUT};
+use super::helm::HelmRelease;
+use super::readiness::{is_awaited, is_custom};
+use kube::Client;
+use quorate_kubernetes::ObjectId;
+use quorate_model::call::ApiError;
+use serde_json::{Value, json};
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// A custom resource without a `Ready` condition counts as ready, so its controller gets this long to add one.
+const FIRST_STATUS: Duration = Duration::from_secs(5);
+
+pub(super) enum RolloutContent {
+    /// Objects, and the owner of their fields.
+    Objects { objects: Vec<Value>, manager: String },
+    Chart(Box<HelmRelease>),
+}
+
+/// One change of an add-on.
+pub(super) struct Rollout {
+    pub(super) name: String,
+    pub(super) namespace: String,
+    pub(super) fingerprint: u64,
+    pub(super) content: RolloutContent,
+}
+
+impl Rollout {
+    pub(super) async fn run(self, client: Client, mut mark: AddonMark) -> Result<(), ApiError> {
+        let id = |object: &Value| ObjectId::of(object, &self.namespace);
+        // From here on the earlier version is not installed either, so going back to it is a change.
+        mark.applied = None;
+        if let RolloutContent::Objects { objects, .. } = &self.content {
+            mark.set_objects(objects.iter().map(id).collect());
+        }
+        mark.write(&client, &self.name).await?;
+        let mut api = ObjectClient::new(&client);
+        let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": self.namespace}});
+        if api.get(&id(&namespace)).await?.is_none() {
+            api.apply_all(&[namespace], &self.namespace).await?;
+        }
+        let objects = match self.content {
+            RolloutContent::Objects { objects, manager } => {
+                api.manager = manager;
+                api.apply_all(&objects, &self.namespace).await?;
+                objects
+            }
+            RolloutContent::Chart(release) => release.install(&client).await?,
+        };
+        mark.set_objects(objects.iter().map(id).collect());
+        mark.forget_deleted(&mut api, Instant::now() + REQUEST_TIMEOUT).await;
+        let awaited = |object: &Value| AwaitedObject {
+            id: id(object),
+            expires: object["spec"]["ttlSecondsAfterFinished"].is_number(),
+        };
+        mark.waiting = objects.iter().map(awaited).filter(|it| is_awaited(&it.id)).collect();
+        if mark.objects.iter().any(is_custom) {
+            sleep(FIRST_STATUS).await;
+        }
+        mark.applied = Some(self.fingerprint);
+        mark.write(&client, &self.name).await
+    }
+}
