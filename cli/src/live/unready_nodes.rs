@@ -47,6 +47,7 @@ mod tests {
                 pods: 0,
                 load_permille: 0,
                 budgets: Vec::new(),
+                missing: Default::default(),
                 evicting_taints: Vec::new(),
             };
             let view = ClusterView {

@@ -2,6 +2,7 @@
 //!
 //! Adapters depend on this crate. It does not know how a change is planned or executed.
 
+pub mod builtin;
 pub mod call;
 pub mod catalog;
 pub mod cluster_dns;
@@ -11,6 +12,8 @@ pub mod etcd_version;
 pub mod fixed_settings;
 pub mod fixtures;
 pub mod graph;
+pub mod host_settings;
+pub mod kubelet;
 pub mod mesh;
 pub mod observation;
 pub mod random;

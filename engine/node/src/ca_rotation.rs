@@ -8,7 +8,7 @@ use crate::node::{Finished, NodeResult, NodeSession, Turn};
 use crate::paths::{self, CA_ROTATION_STAGE as STAGE, NEXT_CAS as NEXT};
 use crate::static_pod::Component;
 use crate::step::{ApiRoute, ClientCertificate, ClusterRequest, KubeadmCommand, NodeStep};
-use crate::{api, kubeadm, kubelet, pem, proxy};
+use crate::{api, kubeadm, kubelet, pem, proxy, serving_certificate};
 use quorate_model::call::ErrorClass;
 use quorate_model::resource::CaRotationStep;
 
@@ -113,7 +113,15 @@ async fn take_step(
             let why = "there is no new certificate for the kubelet";
             return node.fail(ErrorClass::Retryable, why);
         };
-        store_kubelet_certificate(node, &kubelet).await?;
+        store_kubelet_certificate(node, &kubelet);
+    }
+    // Any controller manager may sign the next serving certificate, so all of them must use the new CA by then.
+    let renews_at = match is_control_plane {
+        true => CaRotationStep::Forget,
+        false => CaRotationStep::Use,
+    };
+    if step == renews_at && serving_certificate::current(node).await?.is_some() {
+        node.remove(paths::KUBELET_SERVING_CERTIFICATE);
     }
     if !kubelet::reports_after_restart(node).await? {
         let why = "the kubelet does not reach the API servers with its new certificates";
@@ -244,14 +252,8 @@ async fn update_control_plane(
 }
 
 /// Gives the kubelet a certificate and its key. Later ones it gets by itself.
-async fn store_kubelet_certificate(
-    node: &mut NodeSession<'_>,
-    issued: &IssuedCertificate,
-) -> NodeResult {
+fn store_kubelet_certificate(node: &mut NodeSession<'_>, issued: &IssuedCertificate) {
     let folder = paths::KUBELET_PKI;
-    // It exists only if the cluster signs what kubelets serve with.
-    let serving = format!("{folder}/kubelet-server-current.pem");
-    node.read(None, Vec::new(), vec![serving.clone()]).await?;
     let file = format!(
         "{folder}/kubelet-client-{}.pem",
         node.now().0 / 1_000_000_000
@@ -261,12 +263,4 @@ async fn store_kubelet_certificate(
         format!("{folder}/kubelet-client-current.pem"),
         file,
     ));
-    if node.files().exists(&serving) {
-        node.remove(&serving);
-        node.note(format!(
-            "the kubelet of {} asks for a new serving certificate: approve it with `kubectl certificate approve`",
-            node.name()
-        ));
-    }
-    Ok(())
 }

@@ -7,6 +7,7 @@ mod driver;
 mod join;
 mod keys;
 mod maintenance;
+mod serving_certificate;
 
 pub use driver::{ClusterDriver, ClusterStep, ServingControlPlane};
 pub use keys::key_file;
@@ -82,6 +83,8 @@ impl<'a> NodeCall<'a> {
             return Box::pin(self.renew_certificates()).await;
         } else if target.is_system() {
             return Box::pin(self.maintain()).await;
+        } else if target.is_kubelet_certificate() {
+            return Box::pin(self.renew_serving_certificate()).await;
         }
         match (verb, self.call.resource.as_ref().map(|it| &it.spec)) {
             (
@@ -105,6 +108,10 @@ impl<'a> NodeCall<'a> {
             ) => Box::pin(self.control_plane(*address, place)).await,
             (Verb::Create | Verb::Update, Some(ResourceSpec::Worker { address, place, .. })) => {
                 Box::pin(self.worker(*address, place)).await
+            }
+            (Verb::Update, Some(ResourceSpec::Machine { machine_type, .. })) => {
+                let identify = ClusterStep::Identify(machine_type.clone());
+                self.cluster.step(identify).await.map(|()| Reply::Done)
             }
             _ => {
                 let message = format!("{verb} {target}: the call has no spec for that");
@@ -155,9 +162,14 @@ impl<'a> NodeCall<'a> {
         control_plane::update_control_plane(node, &place, &files).await?;
         // A new control plane has joined with the keys of the others.
         if self.call.verb == Verb::Update {
+            self.offer_serving_certificate(address).await;
             self.settle_keys(&config).await?;
         }
         self.cluster.step(ClusterStep::InstallAddons).await?;
+        // New nodes need the network plugin more urgently.
+        if self.call.verb == Verb::Create {
+            self.offer_serving_certificate(address).await;
+        }
         self.finish_node(NodeRole::ControlPlane, metadata).await
     }
 
@@ -171,6 +183,7 @@ impl<'a> NodeCall<'a> {
         }
         let node = self.node(CHANGE_TIMEOUT)?;
         worker::update_worker(node, worker::region_and_zone(&labelled)).await?;
+        self.offer_serving_certificate(address).await;
         if self.call.verb == Verb::Create {
             self.cluster.step(ClusterStep::AwaitTakesPods).await?;
         }
@@ -205,6 +218,7 @@ impl<'a> NodeCall<'a> {
     fn registration<'b>(&self, address: Ipv4Addr, of: &'b NodeMetadata) -> NodeRegistration<'b> {
         NodeRegistration {
             name: node_name(&self.machine),
+            provider_id: self.machine.provider_id(),
             address: address.to_string(),
             labels: &of.labels,
             taints: &of.taints,

@@ -16,6 +16,7 @@ use quorate_manifest::manifest::{Kubernetes, Manifest, Packages, Taint};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::etcd_version::etcd_version;
 use quorate_model::graph::{api_name, certificate_names};
+use quorate_model::kubelet::kubelet_settings;
 use serde_json::{Map, Value, json};
 use std::fmt;
 
@@ -50,6 +51,8 @@ pub struct LocalValues {
 pub struct NodeRegistration<'a> {
     /// Its name.
     pub name: String,
+    /// Its `providerID`. A new Node is not ready, so a cloud controller manager would delete it without one.
+    pub provider_id: String,
     /// Its mesh address.
     pub address: String,
     /// Its labels. Those that a kubelet may not set are left out.
@@ -287,7 +290,7 @@ impl<'a> KubeadmConfig<'a> {
     fn kubelet(&self) -> Map<String, Value> {
         let ours = json!({"cgroupDriver": "systemd"});
         let kind = ("kubelet.config.k8s.io/v1beta1", "KubeletConfiguration");
-        merged(kind, ours, &self.settings.kubelet)
+        merged(kind, ours, &kubelet_settings(self.settings))
     }
 
     fn kube_proxy(&self) -> Option<Map<String, Value>> {

@@ -31,6 +31,7 @@ mod proxy;
 mod reboot;
 mod release;
 mod restore;
+mod serving_certificate;
 mod settings;
 mod static_pod;
 mod step;

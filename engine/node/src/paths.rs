@@ -39,6 +39,8 @@ pub const KUBELET_CONFIG: &str = "/var/lib/kubelet/config.yaml";
 pub const KUBELET_FLAGS: &str = "/var/lib/kubelet/kubeadm-flags.env";
 /// The kubelet's certificates.
 pub const KUBELET_PKI: &str = "/var/lib/kubelet/pki";
+/// The link to the serving certificate that the cluster has issued for the kubelet.
+pub const KUBELET_SERVING_CERTIFICATE: &str = "/var/lib/kubelet/pki/kubelet-server-current.pem";
 /// The link to the kubelet that starts next.
 pub const KUBELET_LINK: &str = "/usr/local/bin/kubelet";
 /// Installed releases of Kubernetes: `1.35.2/bin`.

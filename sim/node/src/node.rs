@@ -8,6 +8,7 @@ mod kubeadm;
 mod kubeadm_job;
 mod pki;
 mod processes;
+mod serving_certificate;
 mod status;
 mod steps;
 

@@ -102,6 +102,12 @@ impl<R: JobRunner> ClusterDriver for RealCluster<'_, R> {
                     wait.await?;
                 }
                 ClusterStep::Label(place) => access.label(addresses, machine, place).await?,
+                ClusterStep::Identify(machine_type) => {
+                    access.identify(addresses, machine, machine_type).await?;
+                }
+                ClusterStep::ApproveKubelet(address) => {
+                    access.approve_kubelet(addresses, machine, *address).await?;
+                }
                 ClusterStep::Drain => drop(access.drain(self.call, machine).await?),
                 ClusterStep::EndDrain => access.end_drain(addresses, machine).await?,
             }

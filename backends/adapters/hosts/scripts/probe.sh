@@ -67,6 +67,10 @@ if [ -e "$var/etcd" ] || [ -e "$var/worker" ]; then
     done
     [ ! -e "$var/new-authorities" ] || echo "new-authorities $(cat "$var/new-authorities")"
 fi
+# The serving certificate that the kubelet gets from the cluster, without the key that is in the same file.
+if grep -qsx 'serverTLSBootstrap: true' /var/lib/kubelet/config.yaml; then
+    echo "kubelet-certificate $(certificates /var/lib/kubelet/pki/kubelet-server-current.pem | head -n 1)"
+fi
 proxy_is_sound() {
     proxy_works && ! proxy_is_outdated
 }

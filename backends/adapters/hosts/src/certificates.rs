@@ -1,4 +1,4 @@
-//! Interprets what `scripts/probe.sh` prints about the certificates of a control plane.
+//! Interprets what `scripts/probe.sh` prints about the certificates of a control plane and of a kubelet.
 //!
 //! A certificate that cannot be read is left out: kubeadm reports it when it renews the others.
 
@@ -14,9 +14,7 @@ const MAX_BYTES: usize = 32 << 10;
 
 /// The report about all certificates. None without any.
 pub(crate) fn parse_certificates(probe: &str, now: SystemTime) -> Option<CertificateReport> {
-    let now_s = now
-        .duration_since(UNIX_EPOCH)
-        .map_or(0, |since| since.as_secs());
+    let now_s = seconds(now);
     let facts = |name: &'static str| {
         probe
             .lines()
@@ -47,6 +45,22 @@ pub(crate) fn parse_certificates(probe: &str, now: SystemTime) -> Option<Certifi
         report.age
     };
     Some(CertificateReport { age, ..report })
+}
+
+/// The age of the kubelet's serving certificate, if it requests one. One that is missing or damaged counts as expired.
+pub(crate) fn kubelet_age(probe: &str, now: SystemTime) -> Option<CertificateAge> {
+    let text = probe
+        .lines()
+        .find_map(|line| line.strip_prefix("kubelet-certificate"))?;
+    let fields = decoded(text.trim()).and_then(|der| CertificateFields::read(&der));
+    Some(fields.map_or(CertificateAge::Expired, |it| {
+        CertificateReport::new(it.not_before_s, it.not_after_s, seconds(now)).age
+    }))
+}
+
+fn seconds(time: SystemTime) -> u64 {
+    time.duration_since(UNIX_EPOCH)
+        .map_or(0, |since| since.as_secs())
 }
 
 /// The DER of a certificate. Kubeconfigs have it as the base64 of PEM, other files as PEM, of which

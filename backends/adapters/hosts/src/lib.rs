@@ -16,6 +16,7 @@ mod firewall;
 mod haproxy;
 mod health;
 mod host_keys;
+mod host_settings;
 mod install;
 mod job;
 mod known_hosts;
@@ -32,6 +33,7 @@ pub mod rotate;
 mod routes;
 mod rtt;
 mod scripts;
+mod signing_request;
 mod ssh;
 mod standby;
 mod support;
@@ -43,12 +45,14 @@ pub use destination::{SshDestination, SshDestinations, SshIdentity};
 pub use haproxy::ServiceOptions;
 pub use health::LinkHealth;
 pub use host_keys::{HostKeyStore, MemoryHostKeys, key_fingerprint};
+pub use host_settings::{HostSettingsSource, expanded, unreadable_sources};
 pub use install::services_script;
 pub use job::{JobOutput, JobRunner, MachineJob, SshTunnel, shell_quoted};
 pub use known_hosts::keys_known_to_user;
 pub use package_source::SourceCheck;
 pub use packages::missing_programs;
 pub use routes::{AllowedAddresses, MeshRoutes, Relays, tunnel_address};
+pub use signing_request::requested_names;
 pub use ssh::{SshRunner, SshTimeouts};
 pub use standby::StandbySetup;
 pub use support::SshLogin;
@@ -62,7 +66,7 @@ use quorate_manifest::manifest::{CniName, Maintenance, Packages};
 use quorate_manifest::units::Date;
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
 use quorate_model::resource::{Kind, ResourceId};
-use scripts::{ACCESS, FAILOVER_LIB, HAPROXY_LIB, PROBE, UPDATES};
+use scripts::{ACCESS, FAILOVER_LIB, HAPROXY_LIB, PROBE, PROBE_HOST_SETTINGS, UPDATES};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
@@ -101,7 +105,7 @@ pub struct MachineAdapter<R = SshRunner> {
     cluster: String,
     uid: u64,
     destinations: Arc<dyn SshDestinations>,
-    agent_binary: Option<PathBuf>,
+    agent_binary: Option<agents::AgentBinary>,
     release: ReleaseSettings,
     /// See [`SshTimeouts::trial`].
     trial: Duration,
@@ -116,6 +120,7 @@ pub struct MachineAdapter<R = SshRunner> {
     /// See [`Self::with_ceph_pools`].
     ceph_pools: Vec<String>,
     standbys: Option<StandbySetup>,
+    host_settings: Option<HostSettingsSource>,
 }
 
 impl MachineAdapter {
@@ -149,11 +154,12 @@ impl<R: JobRunner> MachineAdapter<R> {
             cni: None,
             ceph_pools: Vec::new(),
             standbys: None,
+            host_settings: None,
             runner,
             cluster: settings.cluster,
             uid: settings.uid,
             destinations: settings.destinations,
-            agent_binary: settings.agent_binary,
+            agent_binary: settings.agent_binary.map(agents::AgentBinary::new),
             trial: settings.timeouts.trial,
             release: ReleaseSettings {
                 source: PackageSource::from_manifest(settings.packages.as_ref()),
@@ -174,6 +180,13 @@ impl<R: JobRunner> MachineAdapter<R> {
     #[must_use]
     pub fn with_ceph_pools(mut self, pools: Vec<String>) -> Self {
         self.ceph_pools = pools;
+        self
+    }
+
+    /// Lets it apply and observe host settings.
+    #[must_use]
+    pub fn with_host_settings(mut self, source: HostSettingsSource) -> Self {
+        self.host_settings = Some(source);
         self
     }
 
@@ -200,7 +213,14 @@ impl<R: JobRunner> MachineAdapter<R> {
         };
         match call.verb {
             Verb::Probe => {
-                let parts = [ACCESS, FAILOVER_LIB, HAPROXY_LIB, UPDATES, PROBE];
+                let parts = [
+                    ACCESS,
+                    FAILOVER_LIB,
+                    HAPROXY_LIB,
+                    UPDATES,
+                    PROBE_HOST_SETTINGS,
+                    PROBE,
+                ];
                 let job = MachineJob::reading("observe the machine", &parts, LIMIT)
                     .with("Q_UPDATES", self.wanted_updates().to_owned())
                     .with(
@@ -212,9 +232,13 @@ impl<R: JobRunner> MachineAdapter<R> {
                 if report.marked {
                     let now = SystemTime::now();
                     report.certificates = certificates::parse_certificates(&output.stdout, now);
+                    report.kubelet_certificate = certificates::kubelet_age(&output.stdout, now);
                     let after = self.authorities_after;
                     report.authorities = authorities::parse_authorities(&output.stdout, after, now);
                     report.maintenance = self.maintenance_report(&output.stdout);
+                    if let Some(source) = &self.host_settings {
+                        *report.host_settings = source.report(&machine, &output.stdout);
+                    }
                 }
                 Ok(Reply::Machine(report))
             }

@@ -40,6 +40,7 @@ mod tests {
             pods: 0,
             load_permille: 0,
             budgets: Vec::new(),
+            missing: Default::default(),
             evicting_taints: Vec::new(),
         };
         let said = |ready: Option<usize>| {

@@ -2,6 +2,7 @@
 //!
 //! Does not know what a setting means.
 
+use crate::kubelet::kubelet_settings;
 use crate::random::hash_name;
 use quorate_manifest::manifest::{ExtraArgs, Kubernetes};
 use serde::{Deserialize, Serialize};
@@ -26,7 +27,7 @@ impl NodeSettings {
     #[must_use]
     pub fn of_worker(kubernetes: &Kubernetes) -> Self {
         let mut settings = Self::default();
-        settings.add_fields("kubelet", &kubernetes.kubelet);
+        settings.add_fields("kubelet", &kubelet_settings(kubernetes));
         settings
     }
 
@@ -199,6 +200,12 @@ mod tests {
         assert_eq!(worker.lines().collect::<Vec<_>>(), lines[6..]);
         let defaults = kubernetes(json!({"apiServer": {}, "scheduler": {}}));
         assert!(NodeSettings::of_control_plane(&defaults).is_empty());
+    }
+
+    #[test]
+    fn metrics_server_implies_serving_certificates() {
+        let settings = NodeSettings::of_worker(&kubernetes(json!({"metricsServer": {}})));
+        assert_eq!(settings.to_string(), "kubelet.serverTLSBootstrap true\n");
     }
 
     #[test]

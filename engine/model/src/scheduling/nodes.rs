@@ -1,9 +1,11 @@
 //! The node that a machine of a pool becomes.
 
 use super::allocatable::{allocatable, ephemeral_storage};
+use super::builtin_pods;
 use super::labels::{WORKER, with_storage_labels};
 use super::taints::placement_taints;
 use crate::graph::pool_node_metadata;
+use crate::kubelet::{INSTANCE_TYPE, instance_type};
 use crate::resource::NodeMetadata;
 use crate::{catalog, topology};
 use quorate_manifest::manifest::{Manifest, NodePool, ProviderKind, Resources, Role};
@@ -77,6 +79,9 @@ pub fn pool_node(manifest: &Manifest, pool: &NodePool, site: &NodeSite<'_>) -> N
     };
     let known = node.labels.entry(label::ARCH.to_owned());
     known.or_insert_with(|| architecture.to_owned());
+    if let Some(value) = machine.and_then(|(_, name)| instance_type(name)) {
+        node.labels.entry(INSTANCE_TYPE.to_owned()).or_insert(value);
+    }
     if pool.roles.contains(&Role::ControlPlane) {
         let role = label::CONTROL_PLANE.to_owned();
         node.labels.insert(role, String::new());
@@ -84,6 +89,7 @@ pub fn pool_node(manifest: &Manifest, pool: &NodePool, site: &NodeSite<'_>) -> N
     if pool.roles.contains(&Role::Worker) {
         node.labels.insert(WORKER.to_owned(), String::new());
     }
+    builtin_pods::reserve(manifest, pool, &mut node.allocatable);
     without_daemons(manifest, node)
 }
 

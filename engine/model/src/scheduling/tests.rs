@@ -34,6 +34,24 @@ fn node(manifest: &Manifest) -> Node {
 }
 
 #[test]
+fn builtin_addons_take_their_part_of_a_node() {
+    use quorate_manifest::manifest::{BuiltinSettings, Role};
+    let mut manifest = manifest(&json!({}), &json!({"name": "web"}));
+    let kubernetes = manifest.spec.kubernetes.as_mut().unwrap();
+    kubernetes.network_policy = Some(BuiltinSettings::default());
+    kubernetes.metrics_server = Some(BuiltinSettings::default());
+    for (role, expected) in [
+        (Role::Worker, [1_800, 106]),
+        (Role::ControlPlane, [1_700, 105]),
+    ] {
+        manifest.spec.node_pools[0].roles = vec![role];
+        let left = node(&manifest).allocatable;
+        let names = [ResourceList::CPU, ResourceList::PODS];
+        assert_eq!(names.map(|name| left.get(name)), expected);
+    }
+}
+
+#[test]
 fn kubelet_settings_limit_what_is_allocatable() {
     let reserving = json!({
         "maxPods": 30, "kubeReserved": {"cpu": "300m", "memory": "1Gi"},
@@ -65,4 +83,14 @@ fn workload_reaches_a_tainted_pool_by_the_labels_of_real_nodes() {
     let train = cluster.add_template(pod_template(&manifest, &manifest.spec.workloads[0]));
     assert_eq!(cluster.fits(train, node), Ok(()));
     assert_eq!(cluster.room_for(train, node), 2);
+}
+
+#[test]
+fn node_has_the_type_of_its_machine_as_a_label() {
+    let mut manifest = manifest(&json!({}), &json!({"name": "web"}));
+    manifest.spec.node_pools[0].machine_type = Some("cx33".to_owned());
+    assert_eq!(
+        node(&manifest).labels[crate::kubelet::INSTANCE_TYPE],
+        "cx33"
+    );
 }

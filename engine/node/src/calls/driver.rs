@@ -7,6 +7,7 @@ use crate::step::Pending;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::MemberView;
 use quorate_model::resource::{NodeMetadata, ResourceId};
+use std::net::Ipv4Addr;
 
 /// The cluster as the orchestrator reaches it, for one call. "The node" is that of the call's machine.
 pub trait ClusterDriver: Sync {
@@ -75,6 +76,11 @@ pub enum ClusterStep {
     AwaitTakesPods,
     /// Sets the node's labels, annotations and taints, and ends its drain.
     Label(NodeMetadata),
+    /// Adds the node's provider ID and the label for this machine type, where they are missing. An empty type is unknown.
+    Identify(String),
+    /// Approves the request of the node's kubelet for a serving certificate, if it is for the node's name and this
+    /// address only. `NotFound`: no request is open. `Invalid`: the request does not match.
+    ApproveKubelet(Ipv4Addr),
     /// Drains the node.
     Drain,
     /// Lets the node take pods again, if Quorate has drained it.

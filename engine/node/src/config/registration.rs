@@ -26,7 +26,10 @@ impl KubeadmConfig<'_> {
         let labels: Vec<_> = labels
             .map(|(key, value)| format!("{key}={value}"))
             .collect();
-        let mut arguments = vec![("node-ip", place.address.clone())];
+        let mut arguments = vec![
+            ("node-ip", place.address.clone()),
+            ("provider-id", place.provider_id.clone()),
+        ];
         if !labels.is_empty() {
             arguments.push(("node-labels", labels.join(",")));
         }

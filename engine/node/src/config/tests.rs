@@ -65,6 +65,7 @@ fn documents(version: &str) -> [String; 3] {
     let (labels, taints) = workplace();
     let place = |name: &str, address: &str| NodeRegistration {
         name: name.to_owned(),
+        provider_id: format!("quorate://{}", name.replace('-', "/")),
         address: address.to_owned(),
         labels: &labels,
         taints: &taints,

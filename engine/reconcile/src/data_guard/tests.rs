@@ -47,6 +47,7 @@ pub(crate) fn cluster(
             pods: 0,
             load_permille: 0,
             budgets: Vec::new(),
+            missing: Default::default(),
             evicting_taints: Vec::new(),
         });
     }

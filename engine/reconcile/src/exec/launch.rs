@@ -142,6 +142,9 @@ impl Executor {
         };
         let peers = if request == Act && step.kind == Kind::Links {
             context.journal.peers.clone()
+        } else if target.is_kubelet_certificate() || target.ca_rotation_step().is_some() {
+            let own = context.journal.peers.get(&target.machine());
+            own.cloned().into_iter().collect()
         } else {
             PeerTable::default()
         };

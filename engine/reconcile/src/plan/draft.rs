@@ -115,6 +115,26 @@ impl PlanDraft {
         index
     }
 
+    /// Adds a short update of a node that disturbs no pod.
+    pub(super) fn node_upkeep(
+        &mut self,
+        id: &ResourceId,
+        desired: Option<Arc<Resource>>,
+        why: &str,
+    ) -> StepRef {
+        let index = self.push(
+            id,
+            Kind::Worker,
+            Verb::Update,
+            AdapterId::Cluster,
+            desired,
+            why,
+        );
+        let step = &mut self.graph[index];
+        (step.expected, step.deadline) = (Span::from_secs(5), Span::from_secs(180));
+        index
+    }
+
     fn push(
         &mut self,
         id: &ResourceId,

@@ -35,6 +35,8 @@ pub(crate) struct NodeProcesses {
     kubelet: Option<Kubelet>,
     /// The kubelet has not started because of its settings, or kubeadm has stopped it.
     pub(crate) is_kubelet_down: bool,
+    /// The kubelet waits for the approval of its serving certificate.
+    pub(crate) requests_serving_certificate: bool,
     /// The release of the last kubelet that has started.
     pub(crate) release: String,
     /// What the cluster last heard of a kubelet before the running one.
@@ -154,6 +156,8 @@ impl SimNode {
             let to = release.clone();
             env.changed(NodeEffect::KubeletUpgrades { from, to });
         }
+        self.processes.requests_serving_certificate = self.bootstraps_serving_certificate()
+            && !self.files().exists(paths::KUBELET_SERVING_CERTIFICATE);
         let date = env.date() + NOTICE;
         self.processes.kubelet = Some(Kubelet {
             reports_at: env.now() + NOTICE,

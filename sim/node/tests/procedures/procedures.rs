@@ -61,6 +61,7 @@ pub(crate) fn run<T>(
 fn place() -> NodeRegistration<'static> {
     NodeRegistration {
         name: "shop-cp-1".to_owned(),
+        provider_id: "quorate://shop/cp/1".to_owned(),
         address: "10.88.0.1".to_owned(),
         labels: &[],
         taints: &[],

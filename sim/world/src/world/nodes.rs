@@ -139,6 +139,7 @@ impl SimNodes {
         report.installed.extend(node.fingerprints());
         report.installed.sort_by_key(|(kind, _)| *kind);
         report.settings = node.settings();
+        report.kubelet_certificate = node.serving_certificate_age(shared.date());
         report.maintenance = shared.maintenance_report(endpoint);
         let has = |kind: Kind| report.installed.iter().any(|it| it.0 == kind);
         if has(Kind::EtcdMember) || has(Kind::Worker) {

@@ -4,6 +4,7 @@
 //! stay.
 
 use super::error::with_timeout;
+use super::identity::with_identity;
 use super::node_state::{CONTROL_PLANE, DRAINED, MASTER, is_control_plane, is_drained};
 use super::returns::spread_again;
 use super::taints::ensure_drained;
@@ -76,6 +77,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             if self.has_role(machine, Role::ControlPlane) {
                 patch = as_control_plane(&node, patch);
             }
+            let patch = with_identity(patch, &node, machine, self.declared_type(machine));
             let Some(patch) = patch else {
                 return Ok(());
             };

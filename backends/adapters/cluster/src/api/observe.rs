@@ -17,7 +17,10 @@ use k8s_openapi::api::core::v1::{ConfigMap, Node, Pod};
 use kube::Api;
 use kube::api::ListParams;
 use quorate_hosts::JobRunner;
-use quorate_model::call::{AddonsView, ApiError, ClusterDns, ClusterNetwork, DataView, NodeView, PodsView, UnenforcedPolicies};
+use quorate_model::call::{
+    AddonsView, ApiError, ClusterDns, ClusterNetwork, DataView, NodeView, PodsView,
+    UnenforcedPolicies,
+};
 use quorate_model::resource::ResourceId;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -82,7 +85,9 @@ impl<R: JobRunner> ClusterAccess<R> {
             }
         };
         let policies = async { Ok(scope != Scope::WithoutData && has_policies(&client).await?) };
-        let addons = OptionFuture::from((scope != Scope::WithoutData).then(|| Box::pin(observe_addons(&client))));
+        let addons = OptionFuture::from(
+            (scope != Scope::WithoutData).then(|| Box::pin(observe_addons(&client))),
+        );
         let (related, addons, policies, nodes, budgets, mark, data, dns, network) = tokio::join!(
             related,
             addons,

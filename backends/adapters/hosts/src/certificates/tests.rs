@@ -77,3 +77,24 @@ fn unreadable_certificates_are_left_out() {
     }
     assert_eq!(parsed("node worker 00d3 yes yes\n", FEBRUARY), None);
 }
+
+#[test]
+fn missing_serving_certificate_counts_as_expired() {
+    let der = STANDARD.encode(certificate(JANUARY, NEXT_JANUARY));
+    let line = format!("kubelet-certificate {der}\n");
+    for (probe, now_s, age) in [
+        (line.as_str(), FEBRUARY, Some(CertificateAge::Fresh)),
+        (line.as_str(), SEPTEMBER, Some(CertificateAge::Due)),
+        (
+            "kubelet-certificate \n",
+            FEBRUARY,
+            Some(CertificateAge::Expired),
+        ),
+        ("", FEBRUARY, None),
+    ] {
+        assert_eq!(
+            kubelet_age(probe, UNIX_EPOCH + Duration::from_secs(now_s)),
+            age
+        );
+    }
+}

@@ -157,6 +157,7 @@ fn join(observed: &mut Observation, machine: &ResourceId, control_plane: bool) {
         pods: 0,
         load_permille: 0,
         budgets: Vec::new(),
+        missing: Default::default(),
         evicting_taints: Vec::new(),
     });
 }

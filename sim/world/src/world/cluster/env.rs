@@ -40,6 +40,8 @@ pub(in crate::world) trait ClusterEnv {
     fn begin_step(&mut self, endpoint: EndpointId, call: u64, locks: bool, step: NodeStep);
     /// Gives a node these taints, and ends its drain. `is_worker`: the storage may use it.
     fn label_node(&mut self, endpoint: EndpointId, taints: Vec<Taint>, is_worker: bool);
+    /// Lets the control plane node `signer` issue the serving certificate of a kubelet. False if it has requested none.
+    fn approve_kubelet(&mut self, endpoint: EndpointId, signer: EndpointId) -> bool;
     /// Deletes a node.
     fn remove_node(&mut self, endpoint: EndpointId);
     /// Begins the drain of a node. With `taints`, the pods that tolerate them stay.

@@ -267,6 +267,9 @@ impl SimCluster {
                 self.drain(env, number, &machine, None);
                 return None;
             }
+            (Request::Step(ClusterStep::ApproveKubelet(_)), Some(via)) => {
+                approve_kubelet(env, own, via)
+            }
             (Request::Step(step), _) => match (step, node) {
                 (ClusterStep::AwaitTakesPods, Some((_, false)) | None) => {
                     busy("the node is not schedulable yet")
@@ -285,6 +288,20 @@ impl SimCluster {
             (other, _) => unreachable!("{other:?} needs no API"),
         })
     }
+}
+
+/// Any controller manager may be the leader that signs. That of another node is the harder case in a CA rotation.
+fn approve_kubelet(
+    env: &mut impl ClusterEnv,
+    node: Option<EndpointId>,
+    via: EndpointId,
+) -> NodeResult<Response> {
+    let signer = env.world().reachable_control_plane(node).unwrap_or(via);
+    if node.is_some_and(|at| env.approve_kubelet(at, signer)) {
+        return Ok(Response::Done);
+    }
+    let why = "the kubelet has not requested a serving certificate";
+    Err(ApiError::new(ErrorClass::NotFound, why))
 }
 
 fn no_ssh(machine: &ResourceId) -> ApiError {

@@ -89,6 +89,18 @@ impl ClusterEnv for SimWorld {
         self.set_node(endpoint, taints, is_worker);
     }
 
+    fn approve_kubelet(&mut self, endpoint: EndpointId, signer: EndpointId) -> bool {
+        let cas = self
+            .nodes
+            .get(signer)
+            .map(|it| it.read(quorate_node::paths::CA).to_owned());
+        let (cas, life) = (cas.unwrap_or_default(), self.shared.certificate_life);
+        let issued = self.with_node(endpoint, |node, env| {
+            node.issue_serving_certificate(&cas, env.date(), life)
+        });
+        issued == Some(true)
+    }
+
     fn remove_node(&mut self, endpoint: EndpointId) {
         self.with_kube(|kube, env| kube.remove_node(env, endpoint));
     }

@@ -24,6 +24,13 @@ impl SimWorld {
         self.shared.certificates(self.shared.find(machine)?)
     }
 
+    /// Whether clients that verify the kubelet of a machine accept its certificate.
+    #[must_use]
+    pub fn has_valid_serving_certificate(&self, machine: &ResourceId) -> bool {
+        let node = self.shared.find(machine).and_then(|at| self.nodes.get(at));
+        node.is_some_and(|it| it.has_valid_serving_certificate(self.shared.date()))
+    }
+
     /// What a node reports about its certificate authorities.
     #[must_use]
     pub fn authorities(&self, machine: &ResourceId) -> Option<CaReport> {

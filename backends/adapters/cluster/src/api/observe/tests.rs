@@ -86,6 +86,10 @@ fn view_counts_pods_and_load_of_each_node() {
         pods: 2,
         load_permille: 500,
         budgets: Vec::new(),
+        missing: quorate_model::call::MissingIdentity {
+            provider_id: true,
+            instance_type: true,
+        },
         evicting_taints: Vec::new(),
     };
     assert_eq!(view.nodes[0], expected);

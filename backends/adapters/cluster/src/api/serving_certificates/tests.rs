@@ -1,0 +1,94 @@
+//! Requests that OpenSSL has made, at a fake API server.
+
+use super::*;
+use crate::fake::serve_api;
+use k8s_openapi::ByteString;
+use quorate_fake_cluster::{call, control_plane, manifest, merge};
+use quorate_manifest::manifest::Manifest;
+use quorate_model::call::Verb;
+use serde_json::Value;
+use std::process::Command;
+
+const NAMES: &str = "DNS:shop-w-1,IP:10.88.0.4";
+
+/// The part of a request with a subject and alternative names.
+fn asking(node: &str, names: &str) -> Value {
+    let output = Command::new("openssl")
+        .args("req -new -newkey ed25519 -nodes -keyout /dev/null -subj".split(' '))
+        .arg(format!("/O=system:nodes/CN=system:node:{node}"))
+        .args(["-addext", &format!("subjectAltName={names}")])
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{output:?}");
+    json!({"spec": {"request": ByteString(output.stdout)}})
+}
+
+/// Changes of a request that matches, each with a part of the reason not to approve it.
+fn mismatches() -> Vec<(Value, &'static str)> {
+    let also = |name: &str| asking("shop-w-1", &format!("{NAMES},{name}"));
+    let spec = |spec: Value| json!({"spec": spec});
+    let denied = json!({"conditions": [{"type": "Denied", "status": "True"}]});
+    vec![
+        (also("IP:10.96.0.1"), "IP:10.96.0.1"),
+        (also("DNS:kubernetes"), "DNS:kubernetes"),
+        (also("IP:::1"), "IPv4 addresses only"),
+        (also("email:a@example.com"), "IPv4 addresses only"),
+        (
+            asking("shop-w-1", "DNS:shop-w-1,IP:10.88.0.5"),
+            "IP:10.88.0.5",
+        ),
+        (asking("shop-w-2", NAMES), "CN=system:node:shop-w-2"),
+        (spec(json!({"request": "bm8="})), "IPv4 addresses only"),
+        (
+            spec(json!({"usages": ["server auth", "client auth"]})),
+            "client auth",
+        ),
+        (spec(json!({"groups": ["developers"]})), "not in the group"),
+        (
+            spec(json!({"username": "system:node:shop-w-2"})),
+            "has not requested",
+        ),
+        (
+            spec(json!({"signerName": "example.com/other"})),
+            "has not requested",
+        ),
+        (
+            json!({"status": {"certificate": "bm8="}}),
+            "has not requested",
+        ),
+        (json!({"status": denied}), "denied"),
+    ]
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn only_a_request_that_matches_its_machine_is_approved() {
+    let (api, access) = serve_api(Manifest::clone(&manifest())).await;
+    api.store.lock().unwrap().groups.push("certificates.k8s.io");
+    let machine = ResourceId::new("shop/w/1");
+    let addresses = call(Verb::Update, &machine, &[control_plane(1)]).addresses;
+    let approve = || access.approve_kubelet(&addresses, &machine, Ipv4Addr::new(10, 88, 0, 4));
+    let mut matching = json!({
+        "apiVersion": "certificates.k8s.io/v1", "kind": "CertificateSigningRequest",
+        "metadata": {"name": "a", "resourceVersion": "1"},
+        "spec": {
+            "signerName": "kubernetes.io/kubelet-serving", "username": "system:node:shop-w-1",
+            "groups": [NODES], "usages": ["digital signature", "server auth"],
+        },
+    });
+    merge(&mut matching, &asking("shop-w-1", NAMES));
+    let (path, approval) = (format!("{REQUESTS}/a"), format!("{REQUESTS}/a/approval"));
+    api.put(&approval, matching.clone());
+    for (change, reason) in mismatches() {
+        let mut request = matching.clone();
+        merge(&mut request, &change);
+        api.put(&path, request);
+        let error = approve().await.unwrap_err();
+        assert!(error.detail.contains(reason), "{reason}: {error}");
+        assert_eq!(api.get(&approval).unwrap(), matching, "{reason}");
+    }
+    api.put(&path, matching);
+    approve().await.unwrap();
+    let approved = api.get(&approval).unwrap();
+    assert_eq!(approved["status"]["conditions"][0]["type"], "Approved");
+}

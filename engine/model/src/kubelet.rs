@@ -1,0 +1,64 @@
+//! What follows from a manifest for every kubelet and its Node: settings and instance type.
+
+use quorate_manifest::manifest::Kubernetes;
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+/// The label with the machine type of a node.
+pub const INSTANCE_TYPE: &str = "node.kubernetes.io/instance-type";
+
+/// With this setting, a kubelet requests its serving certificate from the cluster.
+const SERVER_TLS_BOOTSTRAP: &str = "serverTLSBootstrap";
+const MAX_LABEL_LENGTH: usize = 63;
+
+/// The user's settings of all kubelets, and those that other fields imply.
+#[must_use]
+pub fn kubelet_settings(kubernetes: &Kubernetes) -> BTreeMap<String, Value> {
+    let mut settings = kubernetes.kubelet.clone();
+    if kubernetes.metrics_server.is_some() {
+        settings.insert(SERVER_TLS_BOOTSTRAP.to_owned(), Value::Bool(true));
+    }
+    settings
+}
+
+/// Whether kubelets get their serving certificates from the cluster's CA, which needs Quorate's approval.
+#[must_use]
+pub fn requests_serving_certificates(kubernetes: &Kubernetes) -> bool {
+    let settings = kubelet_settings(kubernetes);
+    settings.get(SERVER_TLS_BOOTSTRAP) == Some(&Value::Bool(true))
+        && !settings.contains_key("tlsCertFile")
+}
+
+/// A machine type as a valid label value, if anything is left of it. OpenStack allows any text as a flavor's name.
+#[must_use]
+pub fn instance_type(machine_type: &str) -> Option<String> {
+    let allowed = |c: char| match c.is_ascii_alphanumeric() || "_.".contains(c) {
+        true => c,
+        false => '-',
+    };
+    let value: String = machine_type
+        .chars()
+        .map(allowed)
+        .take(MAX_LABEL_LENGTH)
+        .collect();
+    let value = value.trim_matches(['-', '_', '.']);
+    (!value.is_empty()).then(|| value.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn instance_type_is_a_valid_label_value() {
+        for (machine_type, value) in [
+            ("Standard_D2s_v5", Some("Standard_D2s_v5")),
+            ("m7i-flex.large", Some("m7i-flex.large")),
+            ("2 vCPU (SSD)", Some("2-vCPU--SSD")),
+            ("", None),
+        ] {
+            assert_eq!(instance_type(machine_type).as_deref(), value);
+        }
+        assert_eq!(instance_type(&"a".repeat(70)), Some("a".repeat(63)));
+    }
+}

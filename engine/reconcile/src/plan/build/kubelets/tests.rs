@@ -1,0 +1,84 @@
+//! Plans for nodes that lack their identity or a serving certificate.
+
+use super::*;
+use crate::engine::Preview;
+use crate::plan::{Plan, Step};
+use quorate_manifest::manifest::Manifest;
+use quorate_model::call::NodeView;
+use quorate_model::fixtures::manifest;
+use quorate_model::graph::Desired;
+use quorate_model::observation::Observation;
+use quorate_model::topology::{Topology, TopologyInputs};
+
+fn built(change: impl FnOnce(&mut Manifest)) -> (Arc<Manifest>, Observation) {
+    let mut manifest = manifest(&[
+        ("cp", "a", 1, &["control-plane"]),
+        ("w", "a", 11, &["worker"]),
+    ]);
+    change(Arc::make_mut(&mut manifest));
+    let topology = Topology::resolve(&manifest, &TopologyInputs::default()).unwrap();
+    let observed = Observation::as_desired(&Desired::of(Arc::new(topology)));
+    (manifest, observed)
+}
+
+fn worker(observed: &mut Observation) -> &mut NodeView {
+    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
+    let mut nodes = cluster.nodes.iter_mut();
+    nodes.find(|it| it.machine.as_str() == "shop/w/1").unwrap()
+}
+
+fn planned(manifest: &Arc<Manifest>, observed: &Observation) -> Plan {
+    let preview = Preview::of(manifest, observed).unwrap();
+    assert_eq!(preview.problems, []);
+    preview.plan
+}
+
+#[test]
+fn node_gets_the_type_that_its_provider_shows() {
+    let (manifest, mut observed) =
+        built(|it| it.spec.node_pools[1].machine_types = vec!["spare".to_owned()]);
+    let types = |observed: &Observation| -> Vec<String> {
+        let of = |step: &Step| {
+            assert_eq!(step.title(), "update shop/w/1/node-identity");
+            match &step.desired.as_ref().unwrap().spec {
+                ResourceSpec::Machine { machine_type, .. } => machine_type.clone(),
+                other => panic!("{other:?}"),
+            }
+        };
+        planned(&manifest, observed).steps.iter().map(of).collect()
+    };
+    worker(&mut observed).missing.instance_type = true;
+    assert_eq!(types(&observed), [""; 0], "the type is not guessed");
+    worker(&mut observed).missing.provider_id = true;
+    assert_eq!(types(&observed), [""]);
+    worker(&mut observed).missing.provider_id = false;
+    let listed = observed.providers.get_mut("a").unwrap().as_mut().unwrap();
+    let machine = listed.iter_mut().find(|it| it.id.as_str() == "shop/w/1");
+    let fields = &mut machine.unwrap().fields;
+    fields.insert("machine_type".to_owned(), "spare".to_owned());
+    assert_eq!(types(&observed), ["spare"]);
+}
+
+#[test]
+fn serving_certificates_are_renewed_one_at_a_time() {
+    for (is_on, age, expected) in [
+        (true, CertificateAge::Due, (10, 2)),
+        (true, CertificateAge::Expired, (10, 2)),
+        (true, CertificateAge::Fresh, (0, 0)),
+        (false, CertificateAge::Expired, (0, 0)),
+    ] {
+        let (manifest, mut observed) = built(|it| {
+            let kubelet = &mut it.spec.kubernetes.as_mut().unwrap().kubelet;
+            kubelet.insert("serverTLSBootstrap".to_owned(), is_on.into());
+        });
+        for report in observed.machines.values_mut() {
+            report.as_mut().unwrap().kubelet_certificate = Some(age);
+        }
+        let plan = planned(&manifest, &observed);
+        assert_eq!((plan.steps.len(), plan.later.len()), expected, "{age:?}");
+        for (at, step) in (0u32..).zip(&plan.steps) {
+            assert!(step.resource.is_kubelet_certificate());
+            assert_eq!(step.settled, Vec::from_iter(at.checked_sub(1)));
+        }
+    }
+}
