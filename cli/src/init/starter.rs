@@ -3,8 +3,9 @@
 use super::design::{ASSUMED_HOST_PRICE, ASSUMED_LIBVIRT_PRICE, StarterCluster};
 use super::places::{StarterPlace, credentials};
 use crate::args::StarterSize;
-use quorate_manifest::manifest::ProviderKind;
+use quorate_manifest::manifest::{ProviderKind, major_minor};
 use quorate_manifest::yaml::scalar_text;
+use quorate_model::builtin::METRICS_SERVER_MINOR;
 use std::fmt::Write as _;
 
 /// The longest name of a pool.
@@ -17,6 +18,10 @@ impl StarterCluster {
         for line in self.promise() {
             let _ = writeln!(out, "# {line}");
         }
+        let metrics = match major_minor(&self.kubernetes) >= Some((1, METRICS_SERVER_MINOR)) {
+            true => "    metricsServer: {}   # for `kubectl top` and HorizontalPodAutoscalers\n",
+            false => "",
+        };
         let _ = write!(
             out,
             "# To look up a field, use `quorate explain`, for example `quorate explain spec.nodePools`.
@@ -30,9 +35,11 @@ spec:
 
   kubernetes:
     version: {}
-    # Pods communicate over the mesh, without an add-on. Network policies need `calico` or `cilium`.
+    # Pods communicate over the mesh, without an add-on.
     cni: {{ name: bridge }}
-
+    networkPolicy: {{}}   # enforces NetworkPolicies; remove it if you choose `calico` or `cilium`
+    localStorage: {{}}    # the default StorageClass; each volume is on one node, without replicas
+{metrics}
   # Addresses for 254 machines. You can enlarge this range later if its first address stays the same.
   mesh: {{ cidr: 10.88.0.0/24 }}
 

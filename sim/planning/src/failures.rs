@@ -5,6 +5,7 @@
 
 mod actions;
 mod any_two;
+mod builtin_addons;
 mod cluster_dns;
 mod cluster_impact;
 mod equal_losses;
@@ -27,6 +28,7 @@ use quorate_manifest::manifest::Replication;
 use quorate_model::domains::{DomainKind, FailureDomain};
 use schemars::JsonSchema;
 use serde::Serialize;
+use std::collections::BTreeMap;
 
 pub(crate) use loss_name::{loss_name, name_cell, shown_name};
 pub(crate) use recovery_table::{duration_text, recovery_cell};
@@ -92,6 +94,9 @@ pub struct ClusterImpact {
     /// Cluster DNS (CoreDNS); null without Kubernetes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster_dns: Option<ImpactLevel>,
+    /// The built-in add-ons that are turned on, by name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub builtin_addons: BTreeMap<String, ImpactLevel>,
     /// Entry points of the workloads.
     pub ingress: Vec<EntryPointImpact>,
     /// Workloads, in the manifest's order.

@@ -31,6 +31,10 @@ const RENEWAL: Duration = Duration::from_secs(2);
 /// So often clients that only wait are probed after a loss.
 const PROBES: u32 = 3;
 
+/// kube-router's mark for packets that a NetworkPolicy allows. A probe belongs to no tracked connection, so without it
+/// none would reach a client that has a policy for ingress.
+const POLICY_ALLOWS: u32 = 0x1_0000;
+
 const NO_RULES: &str = "table ip quorate-failover\ndelete table ip quorate-failover\n";
 
 /// Where connections lead to nothing.
@@ -110,7 +114,7 @@ fn rules(ends: &DeadEnds) -> String {
     }}
     chain probes {{
         type filter hook output priority -300;
-        tcp sequence {PROBE_NUMBER} tcp ackseq {PROBE_NUMBER} notrack
+        tcp sequence {PROBE_NUMBER} tcp ackseq {PROBE_NUMBER} notrack meta mark set meta mark | {POLICY_ALLOWS:#x}
     }}
     chain forwarded {{
         type filter hook forward priority -20;

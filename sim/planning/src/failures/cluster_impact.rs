@@ -1,5 +1,6 @@
 //! The impact of a loss on all parts of a cluster, with its workloads and their volumes.
 
+use super::builtin_addons::builtin_impacts;
 use super::cluster_dns::cluster_dns_impact;
 use super::impact::{self, ImpactLevel};
 use super::volume_impact::volume_impacts;
@@ -65,6 +66,7 @@ pub(super) fn cluster_impact(
         etcd: impact::remaining_quorum(design, lost),
         api: impact::api_impact(design, lost),
         cluster_dns: cluster_dns_impact(design, lost, before),
+        builtin_addons: builtin_impacts(design, lost),
         workloads: with_needs(all, workloads.collect(), reacts),
         volumes: volume_impacts(all, &states),
         ceph_monitors: after.ceph_monitors(),

@@ -98,6 +98,9 @@ pub(crate) fn parts_down(impact: &ClusterImpact) -> Vec<String> {
     if impact.cluster_dns == Some(ImpactLevel::Down) {
         gone.push("cluster DNS".to_owned());
     }
+    let addons = impact.builtin_addons.iter();
+    let addons = addons.filter(|(_, level)| **level == ImpactLevel::Down);
+    gone.extend(addons.map(|(name, _)| name.clone()));
     let entries = impact.api.iter().chain(&impact.ingress);
     gone.extend(
         entries

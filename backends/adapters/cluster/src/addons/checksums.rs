@@ -5,7 +5,31 @@ use quorate_model::call::{ApiError, ErrorClass};
 use sha2::{Digest, Sha256};
 
 /// Ends of addresses at `raw.githubusercontent.com`, and the SHA-256 of the files.
-const KNOWN: [(&str, &str); 12] = [
+const KNOWN: [(&str, &str); 18] = [
+    (
+        "/cloudnativelabs/kube-router/v2.10.0/daemonset/kubeadm-kuberouter.yaml",
+        "847b9b7a47c31d8e10149f5b4d94c78ea214d1c1d70df1640744ae21b0b9121a",
+    ),
+    (
+        "/rancher/local-path-provisioner/v0.0.37/deploy/local-path-storage.yaml",
+        "9781b39c24f3f651bd6d6e41b561e04e4904bbdb6d4f8c7a6009df3a702dcd65",
+    ),
+    (
+        "/kubernetes-sigs/metrics-server/v0.9.0/manifests/base/apiservice.yaml",
+        "03266df7891b56dfffebb855a031b524ed20c6736846417ccd491dd91c6c0ec3",
+    ),
+    (
+        "/kubernetes-sigs/metrics-server/v0.9.0/manifests/base/deployment.yaml",
+        "18970227f17d0c6cb8e7a4a1cdde847117703afd3b0777badf8a006cfea252c2",
+    ),
+    (
+        "/kubernetes-sigs/metrics-server/v0.9.0/manifests/base/rbac.yaml",
+        "510be174d47ae7d05ae6908ccb7ca7111008f18b5d1a920ebc6de6582c23b854",
+    ),
+    (
+        "/kubernetes-sigs/metrics-server/v0.9.0/manifests/base/service.yaml",
+        "1ce19a57f4769906255c3410a38a01fb0f803e21976ce160f506a90638cbb5c7",
+    ),
     (
         "/flannel-io/flannel/v0.28.9/Documentation/kustomization/kube-flannel/kube-flannel.yml",
         "3d581f290b1be41301511374d66feaac86ba60747f6bb907de982520ba040096",
@@ -57,7 +81,7 @@ const KNOWN: [(&str, &str); 12] = [
 ];
 
 /// The known SHA-256 of the file at an address.
-fn checksum(url: &str) -> Option<&'static str> {
+pub(super) fn checksum(url: &str) -> Option<&'static str> {
     let path = url.strip_prefix("https://raw.githubusercontent.com")?;
     let found = KNOWN.iter().find(|(known, _)| *known == path);
     found.map(|(_, sum)| *sum)
@@ -82,14 +106,15 @@ pub(super) fn verify(url: &str, bytes: &[u8], instead: &str) -> Result<(), ApiEr
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::addons::{cni, longhorn, rook};
-    use quorate_manifest::manifest::{CniName, StorageEngine};
+    use crate::addons::{builtin, cni, longhorn, rook};
+    use quorate_manifest::manifest::{Builtin, CniName, StorageEngine};
     use quorate_model::storage::release;
 
     #[test]
     fn each_default_release_has_checksums() {
         let plugins = [CniName::Flannel, CniName::Calico];
         let mut urls = Vec::from(plugins.map(|name| cni::release(name).unwrap().to_owned()));
+        urls.extend(Builtin::ALL.into_iter().flat_map(builtin::release));
         for minor in 20..50 {
             urls.extend(longhorn::release(release(StorageEngine::Longhorn, minor).0));
             urls.extend(rook::release(release(StorageEngine::RookCeph, minor).0));

@@ -1,8 +1,9 @@
 //! Adapts the manifests of network plugins to the mesh. The mesh's interface is the underlay for
 //! packets between nodes, so the MTU of pods is that of the mesh less the overhead of VXLAN.
 
+use super::release_edits::{container, find_object, unexpected_manifest};
 use quorate_manifest::manifest::{CniName, Kubernetes, Manifest, Mtu};
-use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::call::ApiError;
 use quorate_model::graph::{API_PROXY_PORT, mesh_mtu};
 use serde_json::{Value, json};
 
@@ -136,7 +137,7 @@ pub(super) fn cilium(mut objects: Vec<Value>, manifest: &Manifest) -> Result<Vec
 /// Cilium's agent cannot use the service `kubernetes` once it has run on a node. It marks its
 /// connections, and its own rule then keeps kube-proxy from masquerading them. So they enter the mesh
 /// with the machine's public address, and are dropped.
-fn use_api_proxy(object: &mut Value) {
+pub(super) fn use_api_proxy(object: &mut Value) {
     const HOST: &str = "KUBERNETES_SERVICE_HOST";
     const PORT: &str = "KUBERNETES_SERVICE_PORT";
     let pod = object.pointer_mut("/spec/template/spec");
@@ -164,27 +165,4 @@ fn use_api_proxy(object: &mut Value) {
 pub(super) fn cilium_pool(objects: &mut [Value]) -> Option<&mut Value> {
     let config = find_object(objects, "ConfigMap", CILIUM).ok()?;
     config["data"].get_mut(CILIUM_POOL)
-}
-
-fn find_object<'a>(
-    objects: &'a mut [Value],
-    kind: &str,
-    name: &str,
-) -> Result<&'a mut Value, ApiError> {
-    let mut objects = objects.iter_mut();
-    let found = objects.find(|object| object["kind"] == kind && object["metadata"]["name"] == name);
-    found.ok_or_else(|| unexpected_manifest(&format!("{kind} {name}")))
-}
-
-fn container<'a>(object: &'a mut Value, name: &str) -> Result<&'a mut Value, ApiError> {
-    let containers = object["spec"]["template"]["spec"]["containers"].as_array_mut();
-    let mut containers = containers.into_iter().flatten();
-    let found = containers.find(|container| container["name"] == name);
-    found.ok_or_else(|| unexpected_manifest(&format!("the container {name}")))
-}
-
-fn unexpected_manifest(message: &str) -> ApiError {
-    let message =
-        format!("cannot find {message} at the expected place in the network plugin's manifest");
-    ApiError::new(ErrorClass::Invalid, message)
 }

@@ -1,6 +1,6 @@
 //! Reads manifests of other projects from a file or URL, and parses them into objects.
 
-use super::checksums;
+use super::{checksums, release_files};
 use quorate_manifest::yaml::{self, MAX_BYTES};
 use quorate_model::call::{ApiError, ErrorClass};
 use serde_json::Value;
@@ -15,10 +15,25 @@ pub(super) async fn read_file(path: &str) -> Result<String, ApiError> {
     read.map_err(|error| ApiError::new(ErrorClass::Invalid, format!("{path}: {error}")))
 }
 
-/// Downloads a release. `instead` is the manifest field that can name another source.
+/// Downloads a release, unless the user supplies a copy. `instead` is the manifest field that can name
+/// another source.
 pub(super) async fn fetch(url: &str, instead: &str) -> Result<String, ApiError> {
+    let mut no_copy = String::new();
+    let directory = std::env::var_os(release_files::VARIABLE).filter(|it| !it.is_empty());
+    if let Some((directory, checksum)) = directory.zip(checksums::checksum(url)) {
+        no_copy = format!(
+            ", and no file in {}={} has its SHA-256, {checksum}",
+            release_files::VARIABLE,
+            directory.to_string_lossy()
+        );
+        let search = move || release_files::find(directory.as_ref(), checksum);
+        if let Ok(Some(text)) = tokio::task::spawn_blocking(search).await {
+            return Ok(text);
+        }
+    }
     let trouble = |why: String| {
-        let what = format!("cannot download {url} ({why}); you can specify a file in {instead}");
+        let what =
+            format!("cannot download {url} ({why}){no_copy}; you can specify a file in {instead}");
         ApiError::new(ErrorClass::Retryable, what)
     };
     let client = reqwest::Client::builder().timeout(FETCH_TIMEOUT).build();

@@ -33,8 +33,16 @@ pub enum CniName {
     /// Flannel.
     Flannel,
     /// A bridge on each node, with pod traffic routed through the mesh. It needs no installation
-    /// and no encapsulation, and does not support network policies.
+    /// and no encapsulation.
     Bridge,
+}
+
+impl CniName {
+    /// Whether the plugin itself enforces NetworkPolicies.
+    #[must_use]
+    pub fn enforces_policies(self) -> bool {
+        matches!(self, Self::Cilium | Self::Calico)
+    }
 }
 
 /// As manifests write it.

@@ -1,0 +1,89 @@
+//! Reduces kube-router to its firewall, which enforces NetworkPolicies beside another pod network.
+
+use crate::addons::cni::use_api_proxy;
+use crate::addons::release_edits::{container, find_object, remove_field};
+use quorate_manifest::manifest::Builtin;
+use quorate_model::builtin::version;
+use quorate_model::call::ApiError;
+use serde_json::{Value, json};
+
+const NAME: &str = "kube-router";
+/// The manifests of the project name no tag.
+const IMAGE: &str = "docker.io/cloudnativelabs/kube-router";
+
+const FIREWALL_ONLY: [&str; 5] = [
+    "--run-firewall=true",
+    "--run-router=false",
+    "--run-service-proxy=false",
+    "--enable-cni=false",
+    "--health-addr=127.0.0.1",
+];
+
+/// The volumes with which it would install its own pod network, or read a kubeconfig.
+const UNUSED_VOLUMES: [&str; 4] = ["cni-conf-dir", "kube-router-cfg", "kubeconfig", "host-opt"];
+
+/// The bridge keeps other machines in a node's network away from pods by a rule in the table `filter`.
+/// kube-router accepts all that no policy forbids before that rule, so this one is in an earlier table.
+const NO_NEIGHBORS: &str = "FORWARD -t mangle ! -i quorate+ -o quorate-pods \
+                            -m conntrack ! --ctstate ESTABLISHED,RELATED,DNAT -j DROP";
+
+/// `ranges` are the arguments for the addresses and ports of Services.
+pub(super) fn adapt(
+    objects: &mut Vec<Value>,
+    ranges: &[String],
+    is_bridged: bool,
+) -> Result<(), ApiError> {
+    objects.retain(|it| it["metadata"]["name"] != "kube-router-cfg");
+    let daemons = find_object(objects, "DaemonSet", NAME)?;
+    let router = container(daemons, NAME)?;
+    if router["image"] == IMAGE {
+        router["image"] = json!(format!("{IMAGE}:v{}", version(Builtin::NetworkPolicy)));
+    }
+    router["imagePullPolicy"] = json!("IfNotPresent");
+    set_arguments(router, ranges);
+    // With requests, its pods would preempt others on full nodes. kube-proxy has none either.
+    remove_field(router, "resources");
+    remove_unused_volumes(&mut router["volumeMounts"]);
+    let health = json!({"host": "127.0.0.1", "path": "/healthz", "port": 20_244});
+    router["readinessProbe"] = json!({"httpGet": health, "periodSeconds": 2, "timeoutSeconds": 5});
+    router["livenessProbe"] =
+        json!({"httpGet": health, "initialDelaySeconds": 60, "timeoutSeconds": 5});
+    let script =
+        format!("iptables -w -C {NO_NEIGHBORS} 2>/dev/null || iptables -w -A {NO_NEIGHBORS}");
+    let protection = json!({
+        "name": "protect-bridge", "image": router["image"], "imagePullPolicy": "IfNotPresent",
+        "command": ["/bin/sh", "-c", script],
+        "securityContext": router["securityContext"], "volumeMounts": router["volumeMounts"],
+    });
+
+    let pod = &mut daemons["spec"]["template"]["spec"];
+    remove_unused_volumes(&mut pod["volumes"]);
+    remove_field(pod, "hostPID");
+    remove_field(pod, "initContainers");
+    if is_bridged {
+        pod["initContainers"] = json!([protection]);
+    }
+    // Policies have to follow pods that move while an API server is lost.
+    use_api_proxy(daemons);
+    Ok(())
+}
+
+/// Arguments with other names stay.
+fn set_arguments(router: &mut Value, ranges: &[String]) {
+    let mut ours = FIREWALL_ONLY.to_vec();
+    ours.extend(ranges.iter().map(String::as_str));
+    let given = router["args"].as_array().into_iter().flatten();
+    let mut all: Vec<&str> = given.filter_map(Value::as_str).collect();
+    all.retain(|old| {
+        ours.iter()
+            .all(|new| new.split('=').next() != old.split('=').next())
+    });
+    all.extend(ours);
+    router["args"] = json!(all);
+}
+
+fn remove_unused_volumes(list: &mut Value) {
+    if let Some(list) = list.as_array_mut() {
+        list.retain(|it| UNUSED_VOLUMES.iter().all(|name| it["name"] != *name));
+    }
+}

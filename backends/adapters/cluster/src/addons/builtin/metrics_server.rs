@@ -1,0 +1,56 @@
+//! Runs metrics-server beside each API server, so that it survives every failure that the API does.
+
+use crate::addons::release_edits::{container, find_object, probe_promptly, remove_field};
+use crate::api::CONTROL_PLANE;
+use quorate_manifest::manifest::Builtin;
+use quorate_model::builtin::version;
+use quorate_model::call::ApiError;
+use serde_json::{Value, json};
+
+const NAME: &str = "metrics-server";
+/// The image in the sources of a release, which the project's kustomization replaces.
+const PLACEHOLDER_IMAGE: &str = "gcr.io/k8s-staging-metrics-server/metrics-server:master";
+const REPOSITORY: &str = "registry.k8s.io/metrics-server";
+const PRIORITY_CLASS: &str = "quorate-metrics-server";
+
+pub(super) fn adapt(
+    objects: &mut Vec<Value>,
+    repository: Option<&str>,
+    prefers_same_node: bool,
+) -> Result<(), ApiError> {
+    let daemons = find_object(objects, "Deployment", NAME)?;
+    let server = container(daemons, NAME)?;
+    if server["image"] == PLACEHOLDER_IMAGE {
+        // kubeadm leaves out the directory of CoreDNS in another repository, too.
+        let repository = repository.unwrap_or(REPOSITORY);
+        server["image"] = json!(format!(
+            "{repository}/{NAME}:v{}",
+            version(Builtin::MetricsServer)
+        ));
+    }
+    probe_promptly(server);
+    daemons["kind"] = json!("DaemonSet");
+    let spec = &mut daemons["spec"];
+    for field in ["replicas", "strategy", "progressDeadlineSeconds"] {
+        remove_field(spec, field);
+    }
+    let selector = json!({"k8s-app": NAME});
+    spec["selector"] = json!({"matchLabels": selector});
+    spec["template"]["metadata"]["labels"]["k8s-app"] = json!(NAME);
+    let pod = &mut spec["template"]["spec"];
+    pod["nodeSelector"][CONTROL_PLANE] = json!("");
+    pod["tolerations"] = json!([{"operator": "Exists"}]);
+    pod["priorityClassName"] = json!(PRIORITY_CLASS);
+
+    let service = &mut find_object(objects, "Service", NAME)?["spec"];
+    service["selector"] = selector;
+    if prefers_same_node {
+        service["trafficDistribution"] = json!("PreferSameNode");
+    }
+    // The project's class would preempt workloads on a full node that also has the worker role.
+    objects.push(json!({
+        "apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass",
+        "metadata": {"name": PRIORITY_CLASS}, "value": 1_000_000_000, "preemptionPolicy": "Never",
+    }));
+    Ok(())
+}

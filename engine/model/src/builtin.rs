@@ -1,0 +1,106 @@
+//! Built-in add-ons: their releases and their settings.
+//!
+//! kube-router has a pod on every node, and metrics-server on every control plane node. The one pod
+//! of local-path-provisioner requests nothing, and can run on any node. Does not know their objects.
+
+use crate::graph::node_ports;
+use ipnet::Ipv4Net;
+use quorate_manifest::manifest::{Builtin, CniName, Manifest};
+use quorate_manifest::units::PortRange;
+use serde::Serialize;
+
+/// The oldest minor release of Kubernetes that the default release of metrics-server supports.
+pub const METRICS_SERVER_MINOR: u32 = 34;
+/// The minor release since which a Service can prefer the pod on its client's node.
+const PREFER_SAME_NODE_MINOR: u32 = 34;
+
+/// All that the objects of an add-on take from the manifest.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub enum BuiltinConfig {
+    /// For kube-router.
+    NetworkPolicy {
+        /// The addresses of Services.
+        services: Ipv4Net,
+        /// The range of node ports.
+        node_ports: PortRange,
+        /// Whether pods are on the built-in bridge.
+        is_bridged: bool,
+    },
+    /// For local-path-provisioner.
+    LocalStorage {
+        /// Whether its StorageClass is meant to be the default.
+        is_default: bool,
+    },
+    /// For metrics-server.
+    MetricsServer {
+        /// What replaces `registry.k8s.io`.
+        repository: Option<String>,
+        /// Whether each API server asks the pod on its own node.
+        prefers_same_node: bool,
+    },
+}
+
+impl BuiltinConfig {
+    /// None without Kubernetes.
+    #[must_use]
+    pub fn of(manifest: &Manifest, builtin: Builtin) -> Option<Self> {
+        let kubernetes = manifest.spec.kubernetes.as_ref()?;
+        Some(match builtin {
+            Builtin::NetworkPolicy => Self::NetworkPolicy {
+                services: kubernetes.service_cidr,
+                node_ports: node_ports(kubernetes),
+                is_bridged: kubernetes.cni.name == CniName::Bridge,
+            },
+            Builtin::LocalStorage => Self::LocalStorage {
+                is_default: manifest.spec.storage.is_none(),
+            },
+            Builtin::MetricsServer => Self::MetricsServer {
+                repository: kubernetes.image_repository.clone(),
+                prefers_same_node: kubernetes.minor() >= Some(PREFER_SAME_NODE_MINOR),
+            },
+        })
+    }
+}
+
+/// The name of the upstream project.
+#[must_use]
+pub fn project(builtin: Builtin) -> &'static str {
+    match builtin {
+        Builtin::NetworkPolicy => "kube-router",
+        Builtin::LocalStorage => "local-path-provisioner",
+        Builtin::MetricsServer => "metrics-server",
+    }
+}
+
+/// The version that Quorate installs by default.
+#[must_use]
+pub fn version(builtin: Builtin) -> &'static str {
+    match builtin {
+        Builtin::NetworkPolicy => "2.10.0",
+        Builtin::LocalStorage => "0.0.37",
+        Builtin::MetricsServer => "0.9.0",
+    }
+}
+
+/// The user's file that replaces the default release.
+#[must_use]
+pub fn release_file(manifest: &Manifest, builtin: Builtin) -> Option<&str> {
+    let settings = manifest.spec.kubernetes.as_ref()?.builtin(builtin)?;
+    settings.manifest.as_deref()
+}
+
+/// What is installed, such as `kube-router 2.10.0`.
+#[must_use]
+pub fn release(manifest: &Manifest, builtin: Builtin) -> String {
+    match release_file(manifest, builtin) {
+        Some(file) => format!("{} from {file}", project(builtin)),
+        None => format!("{} {}", project(builtin), version(builtin)),
+    }
+}
+
+/// A text that changes with the release and the settings of an add-on.
+#[must_use]
+pub fn inputs(manifest: &Manifest, builtin: Builtin) -> String {
+    let config = serde_json::json!(BuiltinConfig::of(manifest, builtin));
+    format!("{} {config}", release(manifest, builtin))
+}

@@ -1,0 +1,14 @@
+//! Whether the NetworkPolicies of a cluster have an effect.
+
+use crate::resource::ResourceId;
+use serde::{Deserialize, Serialize};
+
+/// The cluster has NetworkPolicies, or may have some, and nodes that do not enforce them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UnenforcedPolicies {
+    /// The machines of ready nodes without a ready pod that enforces policies.
+    pub machines: Vec<ResourceId>,
+    /// Why it is unknown whether there are policies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unknown: Option<String>,
+}
