@@ -58,7 +58,10 @@ impl ManifestText {
             let before = next.manifest().filter(|_| !self.included.is_empty());
             match (before.as_ref()).and_then(|it| workloads::on_object(it, &meant, operation)) {
                 Some((object, operation)) => {
-                    let at = next.included.iter().position(|it| it.name == object.file && it.is_on_disk())?;
+                    let at = next
+                        .included
+                        .iter()
+                        .position(|it| it.name == object.file && it.is_on_disk())?;
                     let text = str::from_utf8(&next.included[at].bytes).ok()?;
                     let text = edit::edited(text, Some(object.line), &operation)?;
                     next.included[at].bytes = text.into_bytes();

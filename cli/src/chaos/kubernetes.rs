@@ -8,9 +8,9 @@ use crate::input::{self, ChaosInput, CheckedInput};
 use crate::prepare::{measured_data, refuse};
 use crate::terminal;
 use clap::ValueEnum as _;
+use quorate_manifest::diagnostic::{Finding, Path as Place};
 use quorate_manifest::yaml::document_text;
 use serde_json::{Value, json};
-use quorate_manifest::diagnostic::{Finding, Path as Place};
 use std::collections::BTreeMap;
 use std::path::{Component, Path};
 

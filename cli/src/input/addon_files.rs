@@ -83,7 +83,9 @@ fn read_addon(addon: &mut Addon, folder: &Path) -> Result<(), AddonFilesError> {
 /// A text that changes whenever a file of an add-on does.
 pub(super) fn digests(manifest: &Manifest, folder: &Path) -> String {
     let addons = manifest.spec.addons.iter();
-    addons.filter_map(|it| Some(digest(it, &files_of(it, folder).ok()?))).collect()
+    addons
+        .filter_map(|it| Some(digest(it, &files_of(it, folder).ok()?)))
+        .collect()
 }
 
 /// Moving a file does not change the digest, except within a chart.
@@ -92,7 +94,12 @@ fn digest(addon: &Addon, files: &AddonFiles) -> String {
     let names: Vec<&str> = files.chart.iter().map(|it| it.name.as_str()).collect();
     let mut hash = Sha256::new();
     hash.update(json!([addon.namespace(), remote, addon.prune, names]).to_string());
-    for file in files.objects.iter().chain(&files.chart).chain(&files.values) {
+    for file in files
+        .objects
+        .iter()
+        .chain(&files.chart)
+        .chain(&files.values)
+    {
         hash.update(Sha256::digest(&file.bytes));
     }
     format!("{:x}", hash.finalize())[..16].to_owned()
@@ -102,7 +109,9 @@ fn files_of(addon: &Addon, folder: &Path) -> Result<AddonFiles, AddonFilesError>
     let mut bytes_left = ALL_BYTES;
     let mut read = |path: &Path, name: &Path| -> Result<AddonFile, AddonFilesError> {
         let (_, bytes) = bytes_up_to(&below(folder, path), ALL_BYTES)?;
-        bytes_left = bytes_left.checked_sub(bytes.len()).ok_or(ObjectFilesError::TooLarge)?;
+        bytes_left = bytes_left
+            .checked_sub(bytes.len())
+            .ok_or(ObjectFilesError::TooLarge)?;
         let name = name.display().to_string();
         Ok(AddonFile { name, bytes })
     };
@@ -131,7 +140,10 @@ fn files_of(addon: &Addon, folder: &Path) -> Result<AddonFiles, AddonFilesError>
         files.values.push(read(path, path)?);
     }
     if !addon.values.is_empty() {
-        let (name, bytes) = ("values".to_owned(), json!(addon.values).to_string().into_bytes());
+        let (name, bytes) = (
+            "values".to_owned(),
+            json!(addon.values).to_string().into_bytes(),
+        );
         files.values.push(AddonFile { name, bytes });
     }
     Ok(files)
@@ -182,28 +194,53 @@ mod tests {
     fn addons_are_digested_and_simulated_but_never_stored() {
         let folder = tempfile::tempdir().unwrap();
         std::fs::create_dir(folder.path().join("base")).unwrap();
-        let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+        let write =
+            |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
         let (file, data) = (folder.path().join("shop.yaml"), MeasuredData::default());
-        let read = |purpose| input::manifest(&file, None, &data, purpose).ok().map(|it| it.manifest);
+        let read = |purpose| {
+            input::manifest(&file, None, &data, purpose)
+                .ok()
+                .map(|it| it.manifest)
+        };
         write("shop.yaml", HEAD);
         write("base/all.yaml", BASE);
-        assert!(read(ManifestPurpose::Build).is_some(), "a missing file stops no repair");
+        assert!(
+            read(ManifestPurpose::Build).is_some(),
+            "a missing file stops no repair"
+        );
         assert!(read(ManifestPurpose::Try).is_none());
 
         write("base/web.yaml", WEB);
-        assert_eq!(read(ManifestPurpose::Try).unwrap().spec.workloads[0].name, "web");
+        assert_eq!(
+            read(ManifestPurpose::Try).unwrap().spec.workloads[0].name,
+            "web"
+        );
 
         write("base/Chart.yaml", "name: a");
-        write("shop.yaml", &format!("{HEAD}spec: {{addons: [{{name: db, chart: {{path: base}}, values: {{a: hunter2}}}}]}}"));
-        let (before, watched) = (read(ManifestPurpose::Build).unwrap(), input::all_bytes(&file, None));
+        write(
+            "shop.yaml",
+            &format!(
+                "{HEAD}spec: {{addons: [{{name: db, chart: {{path: base}}, values: {{a: hunter2}}}}]}}"
+            ),
+        );
+        let (before, watched) = (
+            read(ManifestPurpose::Build).unwrap(),
+            input::all_bytes(&file, None),
+        );
         assert_eq!(before.spec.addons[0].objects, ["Deployment shop/web"]);
         assert!(!format!("{before:?}{}", json!(before)).contains("hunter2"));
-        assert_eq!(serde_json::from_value::<Manifest>(json!(before)).unwrap(), before);
+        assert_eq!(
+            serde_json::from_value::<Manifest>(json!(before)).unwrap(),
+            before
+        );
 
         write("base/web.yaml", &WEB.replace("hunter2", "other"));
         let after = read(ManifestPurpose::Build).unwrap();
         for at in [0, 1] {
-            assert_ne!(before.spec.addons[at].identity(), after.spec.addons[at].identity());
+            assert_ne!(
+                before.spec.addons[at].identity(),
+                after.spec.addons[at].identity()
+            );
         }
         assert_ne!(watched, input::all_bytes(&file, None));
     }

@@ -5,7 +5,9 @@ use super::object_files::{IncludedFile, rendered_name};
 use super::paths::{below, is_out_of_bounds};
 use quorate_kubernetes::HelmInput;
 use quorate_manifest::diagnostic::Finding;
-use quorate_manifest::manifest::{Addon, AddonContent, AddonFiles, HelmChart, Manifest, UnknownInput};
+use quorate_manifest::manifest::{
+    Addon, AddonContent, AddonFiles, HelmChart, Manifest, UnknownInput,
+};
 use quorate_manifest::text::plain;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
@@ -19,14 +21,23 @@ enum RenderError {
     Unavailable(#[from] io::Error),
     #[error("`helm template` failed: {0}")]
     Failed(String),
-    #[error("{0} is outside the Git repository of the manifest, which only `--extends-anywhere` allows")]
+    #[error(
+        "{0} is outside the Git repository of the manifest, which only `--extends-anywhere` allows"
+    )]
     OutOfBounds(String),
 }
 
 /// The files with the objects of all add-ons that were read. A chart that cannot be rendered is unknown input.
-pub(super) fn addon_objects(manifest: &mut Manifest, folder: &Path, findings: &mut Vec<Finding>) -> Vec<IncludedFile> {
+pub(super) fn addon_objects(
+    manifest: &mut Manifest,
+    folder: &Path,
+    findings: &mut Vec<Finding>,
+) -> Vec<IncludedFile> {
     let spec = &mut manifest.spec;
-    let version = spec.kubernetes.as_ref().map_or("", |it| it.version.as_str());
+    let version = spec
+        .kubernetes
+        .as_ref()
+        .map_or("", |it| it.version.as_str());
     let mut included = Vec::new();
     for (at, addon) in spec.addons.iter().enumerate() {
         let AddonContent::Read(files) = &addon.content else {
@@ -45,9 +56,15 @@ pub(super) fn addon_objects(manifest: &mut Manifest, folder: &Path, findings: &m
                 included.push(IncludedFile { name, path, bytes });
             }
             Err(error) => {
-                let message = format!("the workloads of the add-on {} are not simulated, because {error}", addon.name);
-                let finding = Finding::warning("input-not-understood", &addon_place(at), message.clone());
-                findings.push(finding.fix("correct or remove it; to accept it, use the baseline of `quorate chaos`"));
+                let message = format!(
+                    "the workloads of the add-on {} are not simulated, because {error}",
+                    addon.name
+                );
+                let finding =
+                    Finding::warning("input-not-understood", &addon_place(at), message.clone());
+                findings.push(finding.fix(
+                    "correct or remove it; to accept it, use the baseline of `quorate chaos`",
+                ));
                 spec.unknown.push(UnknownInput {
                     key: format!("addon/{}", addon.name),
                     message,
@@ -61,10 +78,20 @@ pub(super) fn addon_objects(manifest: &mut Manifest, folder: &Path, findings: &m
 }
 
 /// A template can print any of its files, and the author of a pull request must not choose among those of the job.
-fn check_bounds(addon: &Addon, chart: &HelmChart, files: &AddonFiles, folder: &Path) -> Result<(), RenderError> {
+fn check_bounds(
+    addon: &Addon,
+    chart: &HelmChart,
+    files: &AddonFiles,
+    folder: &Path,
+) -> Result<(), RenderError> {
     let root = chart.path.as_deref().unwrap_or_default();
     let inner = files.chart.iter().map(|it| format!("{root}/{}", it.name));
-    let mut all = chart.path.iter().chain(&addon.values_files).cloned().chain(inner);
+    let mut all = chart
+        .path
+        .iter()
+        .chain(&addon.values_files)
+        .cloned()
+        .chain(inner);
     let outside = all.find(|it| is_out_of_bounds(folder, &below(folder, it)));
     outside.map_or(Ok(()), |it| Err(RenderError::OutOfBounds(it)))
 }
@@ -78,15 +105,27 @@ fn render(input: &HelmInput<'_>, version: &str) -> Result<Vec<u8>, RenderError> 
         fs::write(path, bytes)?;
     }
     let mut helm = Command::new("helm");
-    helm.current_dir(directory.path()).arg("template").args(&input.arguments);
-    let output = helm.args(["--no-hooks", "--include-crds", "--kube-version", version]).output()?;
+    helm.current_dir(directory.path())
+        .arg("template")
+        .args(&input.arguments);
+    let output = helm
+        .args(["--no-hooks", "--include-crds", "--kube-version", version])
+        .output()?;
     if !output.status.success() {
         let text = String::from_utf8_lossy(&output.stderr);
         let text = text.split_once("Error: ").map_or(&*text, |it| it.1);
-        let words: Vec<&str> = text.split("Use --debug").take(1).flat_map(str::split_whitespace).collect();
+        let words: Vec<&str> = text
+            .split("Use --debug")
+            .take(1)
+            .flat_map(str::split_whitespace)
+            .collect();
         return Err(RenderError::Failed(plain(&words.join(" "))));
     }
     // Helm may report its download from a registry before the first document.
     let lines = output.stdout.split_inclusive(|byte| *byte == b'\n');
-    Ok(lines.skip_while(|line| !line.starts_with(b"---")).flatten().copied().collect())
+    Ok(lines
+        .skip_while(|line| !line.starts_with(b"---"))
+        .flatten()
+        .copied()
+        .collect())
 }

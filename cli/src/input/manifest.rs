@@ -46,7 +46,12 @@ pub(super) fn manifest_of(
         let has_sources = !manifest.spec.workloads_from.is_empty();
         let mut findings = invalid_addons(manifest);
         if is_sound(&findings) {
-            included = read_named_files(manifest, &directory(Path::new(&name)), purpose, &mut findings);
+            included = read_named_files(
+                manifest,
+                &directory(Path::new(&name)),
+                purpose,
+                &mut findings,
+            );
         }
         if is_sound(&findings) {
             let found = findings_of(manifest, purpose).into_iter();
@@ -82,7 +87,12 @@ fn invalid_addons(manifest: &Manifest) -> Vec<Finding> {
 }
 
 /// Reads the files of `addons` and `workloadsFrom` as far as the purpose needs them. Returns those with workloads.
-fn read_named_files(manifest: &mut Manifest, folder: &Path, purpose: ManifestPurpose, findings: &mut Vec<Finding>) -> Vec<IncludedFile> {
+fn read_named_files(
+    manifest: &mut Manifest,
+    folder: &Path,
+    purpose: ManifestPurpose,
+    findings: &mut Vec<Finding>,
+) -> Vec<IncludedFile> {
     let unusable = read_addons(manifest, folder);
     if purpose == ManifestPurpose::Build {
         // Only the add-on's own step fails, so that repairs continue.

@@ -85,7 +85,10 @@ pub(crate) fn include(manifest: &mut Manifest, files: &[IncludedFile]) -> Vec<Fi
     for addon in &manifest.spec.addons {
         for path in addon.files.iter().cloned().chain([rendered_name(addon)]) {
             let namespace = addon.namespace.clone();
-            sources.push(WorkloadSource::Namespaced(NamespacedSource { path, namespace }));
+            sources.push(WorkloadSource::Namespaced(NamespacedSource {
+                path,
+                namespace,
+            }));
         }
     }
     if sources.is_empty() {

@@ -136,7 +136,10 @@ fn failure<'a>(
     let workload = (loaded.manifest.as_ref()).and_then(|it| workload_at(it, place.as_str()));
     let object_file = workload.and_then(|(_, workload)| {
         let object = workload.object.as_ref()?;
-        let own = file.included.iter().find(|it| it.name == object.file && it.is_on_disk())?;
+        let own = file
+            .included
+            .iter()
+            .find(|it| it.name == object.file && it.is_on_disk())?;
         (diagnostic.span.line, diagnostic.span.column) = (object.line, 1);
         if let Some(template) = &object.template {
             diagnostic.finding.why = format!("Helm rendered this object from {template}");

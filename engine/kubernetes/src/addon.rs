@@ -46,7 +46,10 @@ impl ObjectId {
         Self {
             api_version: text(&object["apiVersion"]),
             kind: text(&object["kind"]),
-            namespace: own.filter(|it| !it.is_empty()).unwrap_or(namespace).to_owned(),
+            namespace: own
+                .filter(|it| !it.is_empty())
+                .unwrap_or(namespace)
+                .to_owned(),
             name: text(&object["metadata"]["name"]),
         }
     }
@@ -76,7 +79,10 @@ pub fn whole_objects(mut bytes: &[u8]) -> Result<Vec<Value>, ReadError> {
     let mut objects = Vec::new();
     each_object(&mut bytes, &|_| None, &mut |raw| {
         let mut object: Value = raw.parse()?;
-        if object["metadata"]["name"].as_str().is_none_or(str::is_empty) {
+        if object["metadata"]["name"]
+            .as_str()
+            .is_none_or(str::is_empty)
+        {
             let what = format!("this {} has no `metadata.name`", raw.kind);
             return Err(ReadError::syntax(raw.line, what));
         }
@@ -88,7 +94,9 @@ pub fn whole_objects(mut bytes: &[u8]) -> Result<Vec<Value>, ReadError> {
         object["kind"] = raw.kind.into();
         // `kubectl get` prints these fields, and an API server refuses them in an apply.
         if let Some(metadata) = object["metadata"].as_object_mut() {
-            metadata.retain(|key, _| !matches!(key.as_str(), "uid" | "resourceVersion" | "managedFields"));
+            metadata.retain(|key, _| {
+                !matches!(key.as_str(), "uid" | "resourceVersion" | "managedFields")
+            });
         }
         objects.push(object);
         Ok(())
@@ -120,7 +128,10 @@ impl<'a> HelmInput<'a> {
                 arguments.push("./chart.tgz".to_owned());
             }
             (None, all) => {
-                files.extend(all.iter().map(|it| (format!("chart/{}", it.name), &it.bytes[..])));
+                files.extend(
+                    all.iter()
+                        .map(|it| (format!("chart/{}", it.name), &it.bytes[..])),
+                );
                 arguments.push("./chart".to_owned());
             }
         }
@@ -128,7 +139,9 @@ impl<'a> HelmInput<'a> {
         arguments.push(format!("--namespace={}", addon.namespace()));
         for (at, file) in content.values.iter().enumerate() {
             // Helm splits the flag at commas, and names the file in its errors.
-            let name = file.name.replace(|c: char| !c.is_ascii_alphanumeric() && c != '.', "-");
+            let name = file
+                .name
+                .replace(|c: char| !c.is_ascii_alphanumeric() && c != '.', "-");
             let path = format!("{at}-{}", &name[name.len().saturating_sub(100)..]);
             arguments.push(format!("--values={path}"));
             files.push((path, &file.bytes[..]));
@@ -149,19 +162,38 @@ mod tests {
         let expected = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a"},
             "spec": {"mode": 0o440, "text": "0440", "zero": 0}});
         assert_eq!(whole_objects(text.as_bytes()).unwrap(), [expected]);
-        for (rest, why) in [("{generateName: a}", "metadata.name"), ("{name: a}\nsops: {}", "SOPS")] {
+        for (rest, why) in [
+            ("{generateName: a}", "metadata.name"),
+            ("{name: a}\nsops: {}", "SOPS"),
+        ] {
             let text = format!("apiVersion: v1\nkind: Secret\nmetadata: {rest}\n");
-            assert!(whole_objects(text.as_bytes()).unwrap_err().to_string().contains(why));
+            assert!(
+                whole_objects(text.as_bytes())
+                    .unwrap_err()
+                    .to_string()
+                    .contains(why)
+            );
         }
     }
 
     #[test]
     fn helm_finds_charts_in_repositories_and_registries() {
-        let addon = Addon { name: "a".to_owned(), ..Addon::default() };
-        for (url, expected) in [("https://x.example", "c --repo=https://x.example"), ("oci://x.example/b/", "oci://x.example/b/c")] {
-            let chart = serde_json::from_value(json!({"repository": url, "name": "c", "version": "1.2.3"})).unwrap();
+        let addon = Addon {
+            name: "a".to_owned(),
+            ..Addon::default()
+        };
+        for (url, expected) in [
+            ("https://x.example", "c --repo=https://x.example"),
+            ("oci://x.example/b/", "oci://x.example/b/c"),
+        ] {
+            let chart =
+                serde_json::from_value(json!({"repository": url, "name": "c", "version": "1.2.3"}))
+                    .unwrap();
             let arguments = HelmInput::of(&addon, &chart, &AddonFiles::default()).arguments;
-            assert_eq!(arguments.join(" "), format!("a {expected} --version=1.2.3 --namespace=default"));
+            assert_eq!(
+                arguments.join(" "),
+                format!("a {expected} --version=1.2.3 --namespace=default")
+            );
         }
     }
 }

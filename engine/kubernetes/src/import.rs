@@ -44,7 +44,8 @@ pub struct ObjectFile<'a> {
 
 /// Puts the workloads of these files into a manifest, in place of its `workloadsFrom` and `addons`.
 pub fn import(manifest: &mut Manifest, files: &[ObjectFile<'_>]) -> Vec<Finding> {
-    let needs_workloads = !manifest.spec.workloads_from.is_empty() || manifest.spec.addons.is_empty();
+    let needs_workloads =
+        !manifest.spec.workloads_from.is_empty() || manifest.spec.addons.is_empty();
     manifest.spec.workloads_from.clear();
     manifest.spec.addons.clear();
     let mut objects = Objects::default();

@@ -12,12 +12,22 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let (list, addons) = (view.spec_path("addons"), &view.spec.addons);
     if !addons.is_empty() && view.spec.kubernetes.is_none() {
         let finding = Finding::error("addon-invalid", &list, "add-ons require `spec.kubernetes`");
-        found.push(finding.why("without that field, Quorate only provisions machines").fix("remove `addons`"));
+        found.push(
+            finding
+                .why("without that field, Quorate only provisions machines")
+                .fix("remove `addons`"),
+        );
     }
     unique_names(list.clone(), addons, "add-on", |it| it.name.as_str(), found);
     for (path, addon) in with_paths(list, addons) {
         label(&path.field("name"), "add-on", &addon.name, NAME_MAX, found);
-        label(&path.field("namespace"), "namespace", addon.namespace(), LABEL_MAX, found);
+        label(
+            &path.field("namespace"),
+            "namespace",
+            addon.namespace(),
+            LABEL_MAX,
+            found,
+        );
         found.extend(invalid_fields(&path, addon));
         if let Some(chart) = &addon.chart {
             found.extend(invalid_chart(&path.field("chart"), chart));
@@ -29,23 +39,44 @@ fn invalid_fields(path: &Path, addon: &Addon) -> Option<Finding> {
     if Builtin::named(&addon.name).is_some() {
         let message = format!("`{}` is the name of a built-in add-on", addon.name);
         let finding = Finding::error("addon-invalid", &path.field("name"), message);
-        return Some(finding.why("the cluster records each add-on under its name").fix("choose another name"));
+        return Some(
+            finding
+                .why("the cluster records each add-on under its name")
+                .fix("choose another name"),
+        );
     }
     let has_settings = !addon.values.is_empty() || !addon.values_files.is_empty() || addon.prune;
     let (message, fix) = match (addon.files.is_empty(), &addon.chart) {
-        (true, None) => ("this add-on has nothing to install", "set `files` or `chart`"),
-        (false, Some(_)) => ("this add-on has both `files` and `chart`", "split it into two add-ons"),
-        (false, None) if has_settings => ("`values`, `valuesFiles` and `prune` apply only to a chart", "remove these fields"),
+        (true, None) => (
+            "this add-on has nothing to install",
+            "set `files` or `chart`",
+        ),
+        (false, Some(_)) => (
+            "this add-on has both `files` and `chart`",
+            "split it into two add-ons",
+        ),
+        (false, None) if has_settings => (
+            "`values`, `valuesFiles` and `prune` apply only to a chart",
+            "remove these fields",
+        ),
         _ => return None,
     };
     let why = "an add-on is either a list of files that are applied unchanged, or one Helm release";
-    Some(Finding::error("addon-invalid", path, message).why(why).fix(fix))
+    Some(
+        Finding::error("addon-invalid", path, message)
+            .why(why)
+            .fix(fix),
+    )
 }
 
 fn invalid_chart(path: &Path, chart: &HelmChart) -> Option<Finding> {
     let error = |path: &Path, message: &str, fix: &str| {
         let why = "the manifest must identify the same chart on every computer and in every run";
-        Some(Finding::error("chart-invalid", path, message).why(why).fix(fix))
+        Some(
+            Finding::error("chart-invalid", path, message)
+                .why(why)
+                .fix(fix),
+        )
     };
     match (&chart.path, &chart.repository, &chart.name, &chart.version) {
         (Some(_), None, None, None) => None,

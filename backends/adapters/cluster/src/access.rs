@@ -15,13 +15,13 @@ mod route;
 mod turns;
 
 pub use authorities::ClusterAuthorities;
+use background::BackgroundTasks;
 #[cfg(test)]
 pub(crate) use credentials::tests::test_credentials;
 pub(crate) use credentials::{ClientCredentials, ClusterCredentials};
-use background::BackgroundTasks;
-pub(crate) use local_api::LocalApi;
 use known::KnownCa;
 pub use known::KnownCluster;
+pub(crate) use local_api::LocalApi;
 pub(crate) use pem::Certificates;
 pub(crate) use route::ControlPlaneRoute;
 pub(crate) use turns::NodeTurns;

@@ -18,20 +18,20 @@ mod longhorn;
 mod manifest_text;
 mod mark;
 pub(crate) mod node_labels;
+mod readiness;
 mod release_edits;
 mod release_files;
 mod releases;
-mod readiness;
 mod rollout;
 mod rook;
 mod versions;
 
 pub(crate) use addon_mark::observe_addons;
-pub use helm::check_helm;
-pub(crate) use install::{ADDON_WAIT, AddonCall};
 pub(crate) use apply::FIELD_MANAGER;
 pub use builtin::preflight_builtin;
 pub(crate) use cluster_dns::dns_machines;
+pub use helm::check_helm;
+pub(crate) use install::{ADDON_WAIT, AddonCall};
 pub(crate) use mark::{STORAGE_MARK, marked_fingerprint};
 pub use releases::preflight;
 pub(crate) use rook::{

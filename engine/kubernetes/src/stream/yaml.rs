@@ -224,7 +224,10 @@ fn scalar(text: &str, is_text: bool) -> Value {
         false => YamlStyle::Plain,
     };
     // Kubernetes reads YAML 1.1, in which a file mode such as `0644` is octal.
-    if !is_text && text.starts_with('0') && let Ok(value) = i64::from_str_radix(text, 8) {
+    if !is_text
+        && text.starts_with('0')
+        && let Ok(value) = i64::from_str_radix(text, 8)
+    {
         return value.into();
     }
     match YamlScalar::of(text, style) {

@@ -11,7 +11,11 @@ pub(crate) struct BackgroundTasks(Mutex<BTreeMap<String, JoinSet<Result<(), ApiE
 
 impl BackgroundTasks {
     /// Starts a task, unless one with this name exists.
-    pub(crate) fn start(&self, name: &str, task: impl Future<Output = Result<(), ApiError>> + Send + 'static) {
+    pub(crate) fn start(
+        &self,
+        name: &str,
+        task: impl Future<Output = Result<(), ApiError>> + Send + 'static,
+    ) {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let tasks = all.entry(name.to_owned()).or_default();
         if tasks.is_empty() {

@@ -32,11 +32,21 @@ impl LocalApi {
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
-    pub(crate) async fn local_api(&self, addresses: &PublicAddresses) -> Result<LocalApi, ApiError> {
+    pub(crate) async fn local_api(
+        &self,
+        addresses: &PublicAddresses,
+    ) -> Result<LocalApi, ApiError> {
         let route = self.route(addresses, None).await?;
         let tunnel = self.tunnel(&route.machine, addresses, LOCAL_API).await?;
-        let failed = |error: std::io::Error| ApiError::new(ErrorClass::Retryable, format!("cannot open a port on loopback: {error}"));
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(failed)?;
+        let failed = |error: std::io::Error| {
+            ApiError::new(
+                ErrorClass::Retryable,
+                format!("cannot open a port on loopback: {error}"),
+            )
+        };
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
+            .await
+            .map_err(failed)?;
         let address = listener.local_addr().map_err(failed)?;
         let credentials = &route.credentials;
         let kubeconfig = json!({

@@ -48,7 +48,8 @@ impl AddonMark {
     /// A damaged mark counts as an unfinished installation.
     fn of(map: &ConfigMap) -> Self {
         let text = map.data.as_ref().and_then(|it| it.get(KEY));
-        text.and_then(|it| serde_json::from_str(it).ok()).unwrap_or_default()
+        text.and_then(|it| serde_json::from_str(it).ok())
+            .unwrap_or_default()
     }
 
     pub(super) async fn read(client: &Client, addon: &str) -> Result<Self, ApiError> {
@@ -65,7 +66,9 @@ impl AddonMark {
             "data": {KEY: json!(self).to_string()},
         }));
         let params = PatchParams::apply(FIELD_MANAGER).force();
-        with_timeout(REQUEST_TIMEOUT, true, marks.patch(&name, &params, &patch)).await.map(drop)
+        with_timeout(REQUEST_TIMEOUT, true, marks.patch(&name, &params, &patch))
+            .await
+            .map(drop)
     }
 
     /// Records the current objects. All earlier ones count as left behind.
@@ -79,7 +82,9 @@ impl AddonMark {
     /// Forgets the objects that were left behind and are known to be deleted.
     pub(super) async fn forget_deleted(&mut self, objects: &mut ObjectClient, deadline: Instant) {
         for id in std::mem::take(&mut self.left) {
-            if Instant::now() >= deadline || !matches!(timeout_at(deadline, objects.get(&id)).await, Ok(Ok(None))) {
+            if Instant::now() >= deadline
+                || !matches!(timeout_at(deadline, objects.get(&id)).await, Ok(Ok(None)))
+            {
                 self.left.push(id);
             }
         }
@@ -106,7 +111,12 @@ pub(crate) async fn observe_addons(client: &Client) -> AddonsView {
         mark.forget_deleted(&mut objects, deadline).await;
         let addon = AddonView {
             fingerprint: mark.applied.filter(|_| mark.waiting.is_empty()),
-            objects: mark.objects.iter().chain(&mark.left).map(ToString::to_string).collect(),
+            objects: mark
+                .objects
+                .iter()
+                .chain(&mark.left)
+                .map(ToString::to_string)
+                .collect(),
         };
         view.installed.insert(name, addon);
     }

@@ -32,7 +32,9 @@ impl<R: JobRunner> ClusterAccess<R> {
         objects: &[Value],
     ) -> Result<(), ApiError> {
         let client = self.api(addresses).await?;
-        ObjectClient::new(&client).apply_all(objects, "default").await
+        ObjectClient::new(&client)
+            .apply_all(objects, "default")
+            .await
     }
 }
 
@@ -60,11 +62,16 @@ pub(super) struct ObjectClient {
 
 impl ObjectClient {
     pub(super) fn new(client: &Client) -> Self {
-        Self { client: client.clone(), kinds: ApiKinds::new(), manager: FIELD_MANAGER.to_owned() }
+        Self {
+            client: client.clone(),
+            kinds: ApiKinds::new(),
+            manager: FIELD_MANAGER.to_owned(),
+        }
     }
 
     async fn api(&mut self, id: &ObjectId) -> Result<Api<DynamicObject>, ApiError> {
-        let (plural, namespaced) = api_kind(&self.client, &mut self.kinds, &id.api_version, &id.kind).await?;
+        let (plural, namespaced) =
+            api_kind(&self.client, &mut self.kinds, &id.api_version, &id.kind).await?;
         let version = id.api_version.rsplit('/').next().unwrap_or_default();
         let gvk = GroupVersionKind::gvk(id.group(), version, &id.kind);
         let resource = ApiResource::from_gvk_with_plural(&gvk, &plural);
@@ -86,7 +93,11 @@ impl ObjectClient {
 
     /// Merges fields into an object, if it exists.
     pub(super) async fn merge(&mut self, id: &ObjectId, fields: &Value) -> Result<(), ApiError> {
-        let (api, params, patch) = (self.api(id).await?, PatchParams::default(), Patch::Merge(fields));
+        let (api, params, patch) = (
+            self.api(id).await?,
+            PatchParams::default(),
+            Patch::Merge(fields),
+        );
         match with_timeout(REQUEST_TIMEOUT, true, api.patch(&id.name, &params, &patch)).await {
             Err(error) if error.class != ErrorClass::NotFound => Err(error),
             _ => Ok(()),
@@ -94,7 +105,11 @@ impl ObjectClient {
     }
 
     /// Applies objects. Those that name no namespace go into `namespace`.
-    pub(super) async fn apply_all(&mut self, objects: &[Value], namespace: &str) -> Result<(), ApiError> {
+    pub(super) async fn apply_all(
+        &mut self,
+        objects: &[Value],
+        namespace: &str,
+    ) -> Result<(), ApiError> {
         let params = PatchParams::apply(&self.manager).force();
         for object in ordered(objects) {
             let id = ObjectId::of(object, namespace);
@@ -114,7 +129,12 @@ impl ObjectClient {
     }
 }
 
-async fn apply_patch(api: &Api<DynamicObject>, name: &str, params: &PatchParams, object: &Value) -> Result<(), ApiError> {
+async fn apply_patch(
+    api: &Api<DynamicObject>,
+    name: &str,
+    params: &PatchParams,
+    object: &Value,
+) -> Result<(), ApiError> {
     let patch = Patch::Apply(object);
     let done = with_timeout(REQUEST_TIMEOUT, true, api.patch(name, params, &patch)).await;
     done.map(drop)
@@ -131,7 +151,12 @@ fn is_immutable_field(error: &ApiError) -> bool {
 
 /// Deletes a storage class and creates it again, which does not affect existing volumes. A dry run
 /// shows first that the API server accepts the new one.
-async fn replace(api: &Api<DynamicObject>, name: &str, params: &PatchParams, object: &Value) -> Result<(), ApiError> {
+async fn replace(
+    api: &Api<DynamicObject>,
+    name: &str,
+    params: &PatchParams,
+    object: &Value,
+) -> Result<(), ApiError> {
     let new: DynamicObject = serde_json::from_value(object.clone())
         .map_err(|error| ApiError::new(ErrorClass::Invalid, error.to_string()))?;
     let trial = PostParams {

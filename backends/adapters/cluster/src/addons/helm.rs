@@ -42,7 +42,12 @@ pub async fn check_helm() -> Result<(), ApiError> {
 async fn output(command: &mut Command) -> Result<String, ApiError> {
     let running = command.stdin(Stdio::null()).kill_on_drop(true).output();
     let ended = tokio::time::timeout(HELM_TIMEOUT, running).await;
-    let ended = ended.map_err(|_| invalid(format!("Helm did not finish within {} s", HELM_TIMEOUT.as_secs())))?;
+    let ended = ended.map_err(|_| {
+        invalid(format!(
+            "Helm did not finish within {} s",
+            HELM_TIMEOUT.as_secs()
+        ))
+    })?;
     let output = ended.map_err(|error| invalid(format!("`helm` cannot be run: {error}")))?;
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
@@ -52,7 +57,12 @@ async fn output(command: &mut Command) -> Result<String, ApiError> {
     let Some((_, why)) = text.split_once("\nError: ") else {
         return Err(invalid(format!("Helm ended with {}", output.status)));
     };
-    let passing = ["cluster unreachable", "failed calling webhook", "etcdserver: ", "https://127.0.0.1:"];
+    let passing = [
+        "cluster unreachable",
+        "failed calling webhook",
+        "etcdserver: ",
+        "https://127.0.0.1:",
+    ];
     let class = match passing.iter().any(|it| why.contains(it)) {
         true => ErrorClass::Retryable,
         false => ErrorClass::Invalid,
@@ -79,7 +89,13 @@ impl HelmRelease {
             fs::create_dir_all(path.parent().unwrap_or(&path))?;
             fs::write(path, bytes)?;
         }
-        Ok(Self { program: "helm".into(), addon: addon.clone(), arguments: input.arguments, directory, api })
+        Ok(Self {
+            program: "helm".into(),
+            addon: addon.clone(),
+            arguments: input.arguments,
+            directory,
+            api,
+        })
     }
 
     /// Makes a new revision, and returns its objects. Waits only for the chart's hooks.
@@ -90,7 +106,9 @@ impl HelmRelease {
             let next = self.upgrade("--dry-run=server").await?;
             let chart = &last.release["chart"]["metadata"]["name"];
             if !last.is_managed() && *chart != next["chart"]["metadata"]["name"] {
-                return Err(invalid(format!("a release of the chart {chart} already has this name; rename the add-on")));
+                return Err(invalid(format!(
+                    "a release of the chart {chart} already has this name; rename the add-on"
+                )));
             }
             let (mut seen, mut objects) = (self.ids(&next)?, ObjectClient::new(client));
             // Helm reads this annotation from the live object before it deletes one.
@@ -106,12 +124,19 @@ impl HelmRelease {
             }
         }
         let number = revisions.last().map_or(1, |it| it.number + 1);
-        objects_of(&self.upgrade(&format!("--labels={STARTED}={number}")).await?)
+        objects_of(
+            &self
+                .upgrade(&format!("--labels={STARTED}={number}"))
+                .await?,
+        )
     }
 
     fn ids(&self, release: &Value) -> Result<Vec<ObjectId>, ApiError> {
         let objects = objects_of(release)?;
-        Ok(objects.iter().map(|it| ObjectId::of(it, self.addon.namespace())).collect())
+        Ok(objects
+            .iter()
+            .map(|it| ObjectId::of(it, self.addon.namespace()))
+            .collect())
     }
 
     /// Runs `helm upgrade` with one more flag, and returns the release.
@@ -129,7 +154,13 @@ impl HelmRelease {
             .env(LocalApi::VARIABLE, self.api.credential.as_str())
             .env("HELM_DRIVER", "secret")
             .env_remove("HELM_DEBUG")
-            .args(["upgrade", "--install", "--reset-values", "--output=json", flag])
+            .args([
+                "upgrade",
+                "--install",
+                "--reset-values",
+                "--output=json",
+                flag,
+            ])
             .args(&self.arguments);
         let text = output(&mut helm).await?;
         let line = text.lines().rfind(|line| line.starts_with('{'));
@@ -141,7 +172,8 @@ impl HelmRelease {
 
 fn objects_of(release: &Value) -> Result<Vec<Value>, ApiError> {
     let text = release["manifest"].as_str().unwrap_or_default();
-    whole_objects(text.as_bytes()).map_err(|error| invalid(format!("the output of the chart: {error}")))
+    whole_objects(text.as_bytes())
+        .map_err(|error| invalid(format!("the output of the chart: {error}")))
 }
 
 /// Whether deleting an object can destroy data. Any custom resource can stand for a database.
@@ -149,7 +181,13 @@ fn may_hold_data(id: &ObjectId) -> bool {
     match id.group().trim_end_matches(".k8s.io") {
         "" => !matches!(&*id.kind, "ConfigMap" | "Service" | "ServiceAccount"),
         "apps" => id.kind == "StatefulSet",
-        "admissionregistration" | "apiregistration" | "autoscaling" | "batch" | "networking" | "policy" | "rbac.authorization" => false,
+        "admissionregistration"
+        | "apiregistration"
+        | "autoscaling"
+        | "batch"
+        | "networking"
+        | "policy"
+        | "rbac.authorization" => false,
         _ => true,
     }
 }

@@ -27,9 +27,16 @@ pub(super) struct Revision {
 
 impl Revision {
     fn of(secret: Secret) -> Option<Self> {
-        let compressed = STANDARD.decode(&secret.data.as_ref()?.get("release")?.0).ok()?;
-        let release: Value = serde_json::from_reader(BufReader::new(GzDecoder::new(&compressed[..]))).ok()?;
-        Some(Self { number: release["version"].as_u64()?, release, secret })
+        let compressed = STANDARD
+            .decode(&secret.data.as_ref()?.get("release")?.0)
+            .ok()?;
+        let release: Value =
+            serde_json::from_reader(BufReader::new(GzDecoder::new(&compressed[..]))).ok()?;
+        Some(Self {
+            number: release["version"].as_u64()?,
+            release,
+            secret,
+        })
     }
 
     fn status(&self) -> &str {
@@ -43,7 +50,11 @@ impl Revision {
 
     /// Helm refuses to upgrade a release whose last operation has not ended. If that was Quorate's own, it was
     /// interrupted, and is recorded as failed. No object of the release changes.
-    pub(super) async fn close_interrupted(&self, client: &Client, addon: &Addon) -> Result<(), ApiError> {
+    pub(super) async fn close_interrupted(
+        &self,
+        client: &Client,
+        addon: &Addon,
+    ) -> Result<(), ApiError> {
         if !self.status().starts_with("pending") {
             return Ok(());
         }
@@ -64,7 +75,9 @@ impl Revision {
         }));
         let api: Api<Secret> = Api::namespaced(client.clone(), addon.namespace());
         let (name, params) = (self.secret.name_any(), PatchParams::default());
-        with_timeout(REQUEST_TIMEOUT, true, api.patch(&name, &params, &patch)).await.map(drop)
+        with_timeout(REQUEST_TIMEOUT, true, api.patch(&name, &params, &patch))
+            .await
+            .map(drop)
     }
 }
 
@@ -72,16 +85,27 @@ impl Revision {
 pub(super) fn encoded(release: &Value) -> String {
     let (text, mut compressed) = (release.to_string(), Vec::new());
     let mut encoder = GzEncoder::new(text.as_bytes(), Compression::best());
-    encoder.read_to_end(&mut compressed).expect("it is in memory");
+    encoder
+        .read_to_end(&mut compressed)
+        .expect("it is in memory");
     STANDARD.encode(STANDARD.encode(compressed))
 }
 
 /// The revisions whose objects may be in the cluster, oldest first: the last deployed one, and all later ones.
-pub(super) async fn live_revisions(client: &Client, addon: &Addon) -> Result<Vec<Revision>, ApiError> {
+pub(super) async fn live_revisions(
+    client: &Client,
+    addon: &Addon,
+) -> Result<Vec<Revision>, ApiError> {
     let api: Api<Secret> = Api::namespaced(client.clone(), addon.namespace());
     let params = ListParams::default().labels(&format!("name={}", addon.name));
-    let mut secrets = with_timeout(4 * REQUEST_TIMEOUT, false, api.list(&params)).await?.items;
-    secrets.retain(|it| it.labels().get("owner").is_some_and(|owner| owner == "helm"));
+    let mut secrets = with_timeout(4 * REQUEST_TIMEOUT, false, api.list(&params))
+        .await?
+        .items;
+    secrets.retain(|it| {
+        it.labels()
+            .get("owner")
+            .is_some_and(|owner| owner == "helm")
+    });
     let all: Option<Vec<Revision>> = secrets.into_iter().map(Revision::of).collect();
     let message = "Helm has stored this release in a format that Quorate cannot read";
     let mut all = all.ok_or_else(|| ApiError::new(ErrorClass::Invalid, message))?;

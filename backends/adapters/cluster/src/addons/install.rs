@@ -50,7 +50,8 @@ impl<R: JobRunner> ClusterAccess<R> {
         loop {
             while self.background.is_running(call.name)? {
                 if Instant::now() >= deadline {
-                    let message = "its objects are still being applied, or a hook of its chart is running";
+                    let message =
+                        "its objects are still being applied, or a hook of its chart is running";
                     return Err(ApiError::new(ErrorClass::Busy, message));
                 }
                 sleep(TASK_POLL).await;
@@ -60,12 +61,18 @@ impl<R: JobRunner> ClusterAccess<R> {
                 return await_objects(client, call.name, mark, deadline).await;
             }
             let rollout = self.rollout(client, call).await?;
-            self.background.start(call.name, Box::pin(rollout.run(client.clone(), mark)));
+            self.background
+                .start(call.name, Box::pin(rollout.run(client.clone(), mark)));
         }
     }
 
     async fn rollout(&self, client: &Client, call: &AddonCall<'_>) -> Result<Rollout, ApiError> {
-        let own = self.manifest.spec.addons.iter().find(|it| it.name == call.name);
+        let own = self
+            .manifest
+            .spec
+            .addons
+            .iter()
+            .find(|it| it.name == call.name);
         let content = match (own, Builtin::named(call.name)) {
             (Some(addon), _) => self.content_of(addon, call.addresses).await?,
             (None, Some(which)) => {
@@ -84,18 +91,26 @@ impl<R: JobRunner> ClusterAccess<R> {
         })
     }
 
-    async fn content_of(&self, addon: &Addon, addresses: &PublicAddresses) -> Result<RolloutContent, ApiError> {
+    async fn content_of(
+        &self,
+        addon: &Addon,
+        addresses: &PublicAddresses,
+    ) -> Result<RolloutContent, ApiError> {
         let files = match &addon.content {
             AddonContent::Read(files) => files,
             AddonContent::Unusable(why) => return Err(invalid(why)),
             AddonContent::NotRead => {
-                return Err(invalid("the state does not store the files of add-ons; run `quorate apply` with the manifest"));
+                return Err(invalid(
+                    "the state does not store the files of add-ons; run `quorate apply` with the manifest",
+                ));
             }
         };
         if let Some(chart) = &addon.chart {
             let api = self.local_api(addresses).await?;
             let release = HelmRelease::prepare(addon, HelmInput::of(addon, chart, files), api);
-            let release = release.map_err(|error| invalid(format!("cannot write temporary files for Helm: {error}")))?;
+            let release = release.map_err(|error| {
+                invalid(format!("cannot write temporary files for Helm: {error}"))
+            })?;
             return Ok(RolloutContent::Chart(Box::new(release)));
         }
         let mut objects = Vec::new();
@@ -108,14 +123,23 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 }
 
-async fn await_objects(client: &Client, name: &str, mut mark: AddonMark, deadline: Instant) -> CallResult {
+async fn await_objects(
+    client: &Client,
+    name: &str,
+    mut mark: AddonMark,
+    deadline: Instant,
+) -> CallResult {
     let (mut api, mut notes) = (ObjectClient::new(client), Vec::new());
     let mut result = Ok(());
-    while result.is_ok() && let Some(AwaitedObject { id, expires }) = mark.waiting.first().cloned() {
+    while result.is_ok()
+        && let Some(AwaitedObject { id, expires }) = mark.waiting.first().cloned()
+    {
         let state = match api.get(&id).await? {
             Some(object) => readiness(client, &id, &object).await?,
             None if expires => {
-                notes.push(plain(&format!("{id} has expired, so its result is unknown")));
+                notes.push(plain(&format!(
+                    "{id} has expired, so its result is unknown"
+                )));
                 Readiness::Ready
             }
             None => {
@@ -125,8 +149,14 @@ async fn await_objects(client: &Client, name: &str, mut mark: AddonMark, deadlin
         };
         match state {
             Readiness::Ready => drop(mark.waiting.remove(0)),
-            Readiness::Waiting(_) if mark.applied.is_some() && Instant::now() + READY_POLL < deadline => sleep(READY_POLL).await,
-            Readiness::Waiting(why) => result = Err(ApiError::new(ErrorClass::Busy, format!("{id} {why}"))),
+            Readiness::Waiting(_)
+                if mark.applied.is_some() && Instant::now() + READY_POLL < deadline =>
+            {
+                sleep(READY_POLL).await
+            }
+            Readiness::Waiting(why) => {
+                result = Err(ApiError::new(ErrorClass::Busy, format!("{id} {why}")))
+            }
             Readiness::Failed(why) => {
                 // Its expiry must not turn a known failure into a success.
                 mark.waiting[0].expires = false;
@@ -136,14 +166,22 @@ async fn await_objects(client: &Client, name: &str, mut mark: AddonMark, deadlin
     }
     mark.write(client, name).await?;
     result?;
-    let left = |id| plain(&format!("{id} is no longer part of the add-on, and stays in the cluster"));
+    let left = |id| {
+        plain(&format!(
+            "{id} is no longer part of the add-on, and stays in the cluster"
+        ))
+    };
     notes.extend(mark.left.iter().map(left));
     Ok(Reply::Done.with_notes(notes))
 }
 
 /// Makes an error one line without the objects and values that an API server quotes, which can be secret.
 fn for_the_journal(error: ApiError) -> ApiError {
-    let mut detail = error.detail.split_whitespace().collect::<Vec<_>>().join(" ");
+    let mut detail = error
+        .detail
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ");
     let class = match error.class {
         ErrorClass::Auth | ErrorClass::NotFound => ErrorClass::Invalid,
         // The API server reports an unknown field or a wrong type as an internal error.
@@ -151,11 +189,24 @@ fn for_the_journal(error: ApiError) -> ApiError {
         _ if detail.contains("failed calling webhook") => ErrorClass::Busy,
         class => class,
     };
-    if let Some(at) = ["{", ", got ", "map["].iter().filter_map(|it| detail.find(it)).min() {
-        let reason = ["field is immutable", "field not declared in schema"].into_iter().find(|it| detail[at..].contains(it));
-        detail.replace_range(at.., &format!(" ... {}", reason.unwrap_or("(values omitted)")));
+    if let Some(at) = ["{", ", got ", "map["]
+        .iter()
+        .filter_map(|it| detail.find(it))
+        .min()
+    {
+        let reason = ["field is immutable", "field not declared in schema"]
+            .into_iter()
+            .find(|it| detail[at..].contains(it));
+        detail.replace_range(
+            at..,
+            &format!(" ... {}", reason.unwrap_or("(values omitted)")),
+        );
     }
-    ApiError { class, detail: plain(&detail), ..error }
+    ApiError {
+        class,
+        detail: plain(&detail),
+        ..error
+    }
 }
 
 #[cfg(test)]

@@ -20,7 +20,10 @@ pub(super) enum Readiness {
 /// Whether objects of this kind report their readiness. Claims do not: one may be bound only for a later pod.
 pub(super) fn is_awaited(id: &ObjectId) -> bool {
     match id.group() {
-        "" | "apps" | "batch" => matches!(&*id.kind, "Deployment" | "StatefulSet" | "DaemonSet" | "Job" | "Pod"),
+        "" | "apps" | "batch" => matches!(
+            &*id.kind,
+            "Deployment" | "StatefulSet" | "DaemonSet" | "Job" | "Pod"
+        ),
         "apiextensions.k8s.io" | "apiregistration.k8s.io" => true,
         _ => is_custom(id),
     }
@@ -32,12 +35,22 @@ pub(super) fn is_custom(id: &ObjectId) -> bool {
 }
 
 /// The readiness of an object as the API server has returned it.
-pub(super) async fn readiness(client: &Client, id: &ObjectId, object: &Value) -> Result<Readiness, ApiError> {
-    let (why, labels) = match (by_status(id, object), object["spec"]["selector"]["matchLabels"].as_object()) {
+pub(super) async fn readiness(
+    client: &Client,
+    id: &ObjectId,
+    object: &Value,
+) -> Result<Readiness, ApiError> {
+    let (why, labels) = match (
+        by_status(id, object),
+        object["spec"]["selector"]["matchLabels"].as_object(),
+    ) {
         (Readiness::Waiting(why), Some(labels)) if is_observed(object) => (why, labels),
         (other, _) => return Ok(other),
     };
-    let labels: Vec<String> = labels.iter().map(|(key, value)| format!("{key}={}", text(value))).collect();
+    let labels: Vec<String> = labels
+        .iter()
+        .map(|(key, value)| format!("{key}={}", text(value)))
+        .collect();
     let params = ListParams::default().labels(&labels.join(","));
     let api: Api<Pod> = Api::namespaced(client.clone(), &id.namespace);
     let pods = with_timeout(REQUEST_TIMEOUT, false, api.list(&params)).await?;
@@ -61,7 +74,10 @@ fn text(value: &Value) -> &str {
 }
 
 fn condition<'a>(object: &'a Value, name: &str) -> Option<&'a Value> {
-    object["status"]["conditions"].as_array()?.iter().find(|it| it["type"] == name)
+    object["status"]["conditions"]
+        .as_array()?
+        .iter()
+        .find(|it| it["type"] == name)
 }
 
 fn holds(object: &Value, name: &str) -> bool {
@@ -71,7 +87,10 @@ fn holds(object: &Value, name: &str) -> bool {
 /// Whether the status describes the current spec.
 fn is_observed(object: &Value) -> bool {
     let of_condition = || condition(object, "Ready")?["observedGeneration"].as_i64();
-    match object["status"]["observedGeneration"].as_i64().or_else(of_condition) {
+    match object["status"]["observedGeneration"]
+        .as_i64()
+        .or_else(of_condition)
+    {
         None => object["apiVersion"] != "apps/v1",
         seen => seen >= object["metadata"]["generation"].as_i64(),
     }
@@ -88,15 +107,21 @@ fn by_status(id: &ObjectId, object: &Value) -> Readiness {
     };
     let phase = text(&object["status"]["phase"]);
     match (id.group(), &*id.kind) {
-        _ if object["metadata"]["deletionTimestamp"].is_string() => Readiness::Waiting("is being deleted".to_owned()),
+        _ if object["metadata"]["deletionTimestamp"].is_string() => {
+            Readiness::Waiting("is being deleted".to_owned())
+        }
         _ if object["spec"]["suspend"] == true => Readiness::Ready,
         ("", "Pod") if phase == "Succeeded" => Readiness::Ready,
         ("", "Pod") if phase == "Failed" => Readiness::Failed("has failed".to_owned()),
         ("", "Pod") => needs("Ready"),
         _ if !is_observed(object) => Readiness::Waiting("is waiting for its controller".to_owned()),
-        ("apps", _) if holds(object, "ReplicaFailure") => Readiness::Waiting(format!("cannot create pods{}", reason("ReplicaFailure"))),
+        ("apps", _) if holds(object, "ReplicaFailure") => {
+            Readiness::Waiting(format!("cannot create pods{}", reason("ReplicaFailure")))
+        }
         ("apps", kind) => rollout(kind, object),
-        ("batch", "Job") if holds(object, "Failed") => Readiness::Failed(format!("has failed{}", reason("Failed"))),
+        ("batch", "Job") if holds(object, "Failed") => {
+            Readiness::Failed(format!("has failed{}", reason("Failed")))
+        }
         ("batch", "Job") => needs("Complete"),
         ("apiextensions.k8s.io", _) => needs("Established"),
         ("apiregistration.k8s.io", _) => needs("Available"),
@@ -109,9 +134,17 @@ fn rollout(kind: &str, object: &Value) -> Readiness {
     let count = |field: &str| object["status"][field].as_i64().unwrap_or(0);
     let replicas = object["spec"]["replicas"].as_i64().unwrap_or(1);
     let (wanted, updated, ready) = match kind {
-        "DaemonSet" => (count("desiredNumberScheduled"), count("updatedNumberScheduled"), count("numberAvailable")),
+        "DaemonSet" => (
+            count("desiredNumberScheduled"),
+            count("updatedNumberScheduled"),
+            count("numberAvailable"),
+        ),
         "StatefulSet" => (replicas, count("updatedReplicas"), count("readyReplicas")),
-        _ => (replicas, count("updatedReplicas"), count("availableReplicas")),
+        _ => (
+            replicas,
+            count("updatedReplicas"),
+            count("availableReplicas"),
+        ),
     };
     let strategy = &object["spec"]["updateStrategy"];
     let may_be_old = match strategy["type"] == "OnDelete" {
@@ -129,20 +162,26 @@ fn rollout(kind: &str, object: &Value) -> Readiness {
 
 /// Whether only the pods of unreachable nodes keep a DaemonSet from being ready.
 fn runs_on_reachable_nodes(daemon_set: &Value, pods: &[Value], unreachable: &[String]) -> bool {
-    let generation = &daemon_set["metadata"]["annotations"]["deprecated.daemonset.template.generation"];
+    let generation =
+        &daemon_set["metadata"]["annotations"]["deprecated.daemonset.template.generation"];
     let is_away = |pod: &&Value| unreachable.iter().any(|it| pod["spec"]["nodeName"] == *it);
     let (away, here): (Vec<&Value>, Vec<&Value>) = pods.iter().partition(is_away);
-    let is_current = |pod: &Value| pod["metadata"]["labels"]["pod-template-generation"] == *generation;
+    let is_current =
+        |pod: &Value| pod["metadata"]["labels"]["pod-template-generation"] == *generation;
     !away.is_empty()
         && !here.is_empty()
         && Some(pods.len() as u64) >= daemon_set["status"]["desiredNumberScheduled"].as_u64()
-        && here.iter().all(|pod| holds(pod, "Ready") && is_current(pod))
+        && here
+            .iter()
+            .all(|pod| holds(pod, "Ready") && is_current(pod))
 }
 
 /// What keeps a pod from running.
 fn obstacle(pod: &Value) -> Option<String> {
     let lists = ["initContainerStatuses", "containerStatuses"].into_iter();
-    let mut containers = lists.filter_map(|it| pod["status"][it].as_array()).flatten();
+    let mut containers = lists
+        .filter_map(|it| pod["status"][it].as_array())
+        .flatten();
     let waiting = containers.find_map(|it| it["state"]["waiting"]["reason"].as_str());
     let why = waiting.or_else(|| condition(pod, "PodScheduled")?["message"].as_str())?;
     Some(format!("pod {}: {why}", text(&pod["metadata"]["name"])))
@@ -155,7 +194,8 @@ mod tests {
     #[test]
     fn old_pods_and_old_statuses_do_not_make_an_object_ready() {
         let pods = |seen: i64, all: i64| json!({"observedGeneration": seen, "replicas": all, "updatedReplicas": 1, "availableReplicas": 1});
-        let with = |name: &str, status: &str| json!({"conditions": [{"type": name, "status": status}]});
+        let with =
+            |name: &str, status: &str| json!({"conditions": [{"type": name, "status": status}]});
         for (version, kind, status, is_ready) in [
             ("apps/v1", "Deployment", pods(2, 1), true),
             ("apps/v1", "Deployment", pods(1, 1), false),
@@ -164,22 +204,39 @@ mod tests {
             ("apps/v1", "DaemonSet", json!({}), false),
             ("batch/v1", "Job", json!({}), false),
             ("batch/v1", "Job", with("Complete", "True"), true),
-            ("apiregistration.k8s.io/v1", "APIService", with("Available", "False"), false),
+            (
+                "apiregistration.k8s.io/v1",
+                "APIService",
+                with("Available", "False"),
+                false,
+            ),
             ("example.com/v1", "Database", with("Ready", "False"), false),
-            ("example.com/v1", "Database", json!({"observedGeneration": -1}), false),
+            (
+                "example.com/v1",
+                "Database",
+                json!({"observedGeneration": -1}),
+                false,
+            ),
             ("example.com/v1", "Route", json!({}), true),
         ] {
             let object = json!({"apiVersion": version, "kind": kind, "metadata": {"generation": 2}, "status": status});
             let id = ObjectId::of(&object, "default");
             assert!(is_awaited(&id));
-            assert_eq!(by_status(&id, &object) == Readiness::Ready, is_ready, "{object}");
+            assert_eq!(
+                by_status(&id, &object) == Readiness::Ready,
+                is_ready,
+                "{object}"
+            );
         }
     }
 
     #[test]
     fn a_daemon_set_waits_only_for_reachable_nodes() {
         let pod = |node: &str, ready: &str| json!({"spec": {"nodeName": node}, "status": {"conditions": [{"type": "Ready", "status": ready}]}});
-        let (set, pods) = (json!({"status": {"desiredNumberScheduled": 2}}), [pod("a", "True"), pod("b", "False")]);
+        let (set, pods) = (
+            json!({"status": {"desiredNumberScheduled": 2}}),
+            [pod("a", "True"), pod("b", "False")],
+        );
         assert!(runs_on_reachable_nodes(&set, &pods, &["b".to_owned()]));
         assert!(!runs_on_reachable_nodes(&set, &pods, &["a".to_owned()]));
     }

@@ -16,7 +16,10 @@ const FIRST_STATUS: Duration = Duration::from_secs(5);
 
 pub(super) enum RolloutContent {
     /// Objects, and the owner of their fields.
-    Objects { objects: Vec<Value>, manager: String },
+    Objects {
+        objects: Vec<Value>,
+        manager: String,
+    },
     Chart(Box<HelmRelease>),
 }
 
@@ -38,7 +41,8 @@ impl Rollout {
         }
         mark.write(&client, &self.name).await?;
         let mut api = ObjectClient::new(&client);
-        let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": self.namespace}});
+        let namespace =
+            json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": self.namespace}});
         if api.get(&id(&namespace)).await?.is_none() {
             api.apply_all(&[namespace], &self.namespace).await?;
         }
@@ -51,12 +55,17 @@ impl Rollout {
             RolloutContent::Chart(release) => release.install(&client).await?,
         };
         mark.set_objects(objects.iter().map(id).collect());
-        mark.forget_deleted(&mut api, Instant::now() + REQUEST_TIMEOUT).await;
+        mark.forget_deleted(&mut api, Instant::now() + REQUEST_TIMEOUT)
+            .await;
         let awaited = |object: &Value| AwaitedObject {
             id: id(object),
             expires: object["spec"]["ttlSecondsAfterFinished"].is_number(),
         };
-        mark.waiting = objects.iter().map(awaited).filter(|it| is_awaited(&it.id)).collect();
+        mark.waiting = objects
+            .iter()
+            .map(awaited)
+            .filter(|it| is_awaited(&it.id))
+            .collect();
         if mark.objects.iter().any(is_custom) {
             sleep(FIRST_STATUS).await;
         }

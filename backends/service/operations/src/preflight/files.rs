@@ -45,7 +45,9 @@ pub(super) async fn missing_files(
     {
         // The other steps of the plan may be repairs, so this does not stop it.
         let why = plain(&error.detail);
-        messages.write(&format!("warning: charts require Helm 3.13 or later in PATH, but {why}\n"));
+        messages.write(&format!(
+            "warning: charts require Helm 3.13 or later in PATH, but {why}\n"
+        ));
     }
     let prepares = installs(Kind::Host).is_some();
     let Some(kubernetes) = manifest.spec.kubernetes.as_ref().filter(|_| prepares) else {

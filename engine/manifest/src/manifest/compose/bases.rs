@@ -210,7 +210,9 @@ fn rebase(node: &mut YamlNode, fields: &[&str], file: &str) {
         if let Some(inner) = node.get_mut(field) {
             rebase(inner, rest, file);
         }
-    } else if node.scalar() != Some(YamlScalar::Null) && let YamlValue::Scalar { text, .. } = &mut node.value {
+    } else if node.scalar() != Some(YamlScalar::Null)
+        && let YamlValue::Scalar { text, .. } = &mut node.value
+    {
         *text = beside(file, text);
     }
 }

@@ -25,25 +25,47 @@ fn object(version: &str, kind: &str, name: &str) -> String {
 }
 
 fn addon() -> Addon {
-    Addon { name: "shop".to_owned(), namespace: Some("shop".to_owned()), ..Addon::default() }
+    Addon {
+        name: "shop".to_owned(),
+        namespace: Some("shop".to_owned()),
+        ..Addon::default()
+    }
 }
 
 impl Fixture {
     async fn new() -> Self {
         let (api, access) = serve_api(Manifest::clone(&manifest())).await;
         let jobs = json!({"name": "jobs", "singularName": "", "namespaced": true, "kind": "Job", "verbs": []});
-        api.put("/apis/batch/v1", json!({"groupVersion": "batch/v1", "resources": [jobs]}));
-        Self { api, access, addresses: vec![(control_plane(1), Ipv4Addr::new(192, 0, 2, 1))] }
+        api.put(
+            "/apis/batch/v1",
+            json!({"groupVersion": "batch/v1", "resources": [jobs]}),
+        );
+        Self {
+            api,
+            access,
+            addresses: vec![(control_plane(1), Ipv4Addr::new(192, 0, 2, 1))],
+        }
     }
 
     /// Calls until the objects are applied. Without a text, the process has no files, like a standby.
     async fn install(&mut self, fingerprint: u64, text: Option<&str>) -> CallResult {
         let content = text.map_or(AddonContent::NotRead, |text| {
-            let objects = vec![AddonFile { name: "a.yaml".to_owned(), bytes: text.into() }];
-            AddonContent::Read(Arc::new(AddonFiles { objects, ..AddonFiles::default() }))
+            let objects = vec![AddonFile {
+                name: "a.yaml".to_owned(),
+                bytes: text.into(),
+            }];
+            AddonContent::Read(Arc::new(AddonFiles {
+                objects,
+                ..AddonFiles::default()
+            }))
         });
         Arc::make_mut(&mut self.access.manifest).spec.addons = vec![Addon { content, ..addon() }];
-        let call = AddonCall { addresses: &self.addresses, name: "shop", fingerprint, wait: READY_POLL };
+        let call = AddonCall {
+            addresses: &self.addresses,
+            name: "shop",
+            fingerprint,
+            wait: READY_POLL,
+        };
         loop {
             match self.access.install_addon(&call).await {
                 Err(error) if error.detail.contains("still being applied") => {}
@@ -69,7 +91,10 @@ impl Fixture {
         let stored = json!({"version": 2, "info": {"status": "pending-upgrade"}, "manifest": text});
         let labels = json!({"owner": "helm", "name": "shop", STARTED: started});
         let secret = json!({"metadata": {"name": "release", "labels": labels}, "data": {"release": encoded(&stored)}});
-        self.api.put("/api/v1/namespaces/shop/secrets", json!({"metadata": {}, "items": [secret]}));
+        self.api.put(
+            "/api/v1/namespaces/shop/secrets",
+            json!({"metadata": {}, "items": [secret]}),
+        );
         self.api.put(RELEASE, secret);
         let (addon, files) = (Addon { prune, ..addon() }, AddonFiles::default());
         let api = self.access.local_api(&self.addresses).await?;
@@ -77,18 +102,32 @@ impl Fixture {
         let mut release = HelmRelease::prepare(&addon, input, api).unwrap();
         let directory = tempfile::tempdir().unwrap();
         release.program = directory.path().join("helm");
-        quorate_testing::write_program(&release.program, "#!/bin/sh\necho '{\"name\": \"shop\"}'\n");
-        release.install(&self.access.api(&self.addresses).await?).await
+        quorate_testing::write_program(
+            &release.program,
+            "#!/bin/sh\necho '{\"name\": \"shop\"}'\n",
+        );
+        release
+            .install(&self.access.api(&self.addresses).await?)
+            .await
     }
 }
 
 #[tokio::test]
 async fn an_addon_is_applied_once_and_counts_only_when_it_is_ready() {
     let (mut it, job) = (Fixture::new().await, object("batch/v1", "Job", "seed"));
-    assert_eq!(it.install(1, None).await.unwrap_err().class, ErrorClass::Invalid);
-    assert_eq!(it.install(1, Some(&job)).await.unwrap_err().detail, "Job shop/seed is not complete");
+    assert_eq!(
+        it.install(1, None).await.unwrap_err().class,
+        ErrorClass::Invalid
+    );
+    assert_eq!(
+        it.install(1, Some(&job)).await.unwrap_err().detail,
+        "Job shop/seed is not complete"
+    );
     it.end_job("Failed");
-    assert_eq!(it.install(1, Some(&job)).await.unwrap_err().class, ErrorClass::Invalid);
+    assert_eq!(
+        it.install(1, Some(&job)).await.unwrap_err().class,
+        ErrorClass::Invalid
+    );
     assert_eq!(it.seen().await.fingerprint, None);
     it.end_job("Complete");
     it.install(1, None).await.unwrap();
@@ -98,12 +137,20 @@ async fn an_addon_is_applied_once_and_counts_only_when_it_is_ready() {
 #[tokio::test]
 async fn an_addon_deletes_nothing_and_a_failed_change_invalidates_its_mark() {
     let (mut it, new) = (Fixture::new().await, object("v1", "ConfigMap", "new"));
-    it.install(1, Some(&object("v1", "ConfigMap", "old"))).await.unwrap();
+    it.install(1, Some(&object("v1", "ConfigMap", "old")))
+        .await
+        .unwrap();
     it.install(2, Some(&new)).await.unwrap();
-    assert_eq!(it.seen().await.objects, ["ConfigMap shop/new", "ConfigMap shop/old"]);
+    assert_eq!(
+        it.seen().await.objects,
+        ["ConfigMap shop/new", "ConfigMap shop/old"]
+    );
     it.api.store.lock().unwrap().objects.remove(OLD).unwrap();
     it.api.store.lock().unwrap().denied.push("new".to_owned());
-    assert_eq!(it.install(3, Some(&new)).await.unwrap_err().class, ErrorClass::Invalid);
+    assert_eq!(
+        it.install(3, Some(&new)).await.unwrap_err().class,
+        ErrorClass::Invalid
+    );
     let seen = it.seen().await;
     assert_eq!((seen.fingerprint, seen.objects.len()), (None, 1));
 }
@@ -111,10 +158,15 @@ async fn an_addon_deletes_nothing_and_a_failed_change_invalidates_its_mark() {
 #[tokio::test]
 async fn helm_keeps_objects_and_continues_only_its_own_interrupted_upgrade() {
     let mut it = Fixture::new().await;
-    it.install(1, Some(&object("v1", "ConfigMap", "old"))).await.unwrap();
+    it.install(1, Some(&object("v1", "ConfigMap", "old")))
+        .await
+        .unwrap();
     let metadata = |path: &str| it.api.get(path).unwrap()["metadata"].clone();
     let is_kept = |path: &str| metadata(path)["annotations"]["helm.sh/resource-policy"] == "keep";
-    assert_eq!(it.upgrade("1", false).await.unwrap_err().class, ErrorClass::Busy);
+    assert_eq!(
+        it.upgrade("1", false).await.unwrap_err().class,
+        ErrorClass::Busy
+    );
     it.upgrade("2", true).await.unwrap();
     assert_eq!(metadata(RELEASE)["labels"]["status"], "failed");
     assert!(is_kept("/api/v1/namespaces/shop") && !is_kept(OLD));
