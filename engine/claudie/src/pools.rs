@@ -10,7 +10,6 @@ use quorate_manifest::manifest::{
     Autoscale, Disk, NodePool, Resources, Role, StaticHost, Taint, TaintEffect,
 };
 use quorate_manifest::units::{Bytes, Cpu};
-use std::collections::BTreeMap;
 
 /// The default size of a worker's additional disk, in GB.
 const DEFAULT_DISK_GB: i32 = 50;
@@ -46,28 +45,9 @@ pub(super) fn node_pool(
     }
     let mut pool = NodePool {
         name: instance.name.clone(),
-        previous_name: None,
-        protect: None,
-        detour_hub: None,
         provider: target.pool_provider_name(&instance.pool),
-        region: None,
-        zone: None,
-        zones: Vec::new(),
-        machine_type: None,
-        machine_types: Vec::new(),
-        image: None,
-        count: None,
-        autoscale: None,
-        hosts: Vec::new(),
         roles: vec![instance.role],
-        labels: BTreeMap::new(),
-        annotations: BTreeMap::new(),
-        taints: Vec::new(),
-        spot: false,
-        disks: Vec::new(),
-        capacity: None,
-        monthly_price: None,
-        extended_resources: BTreeMap::new(),
+        ..NodePool::default()
     };
     match &instance.pool {
         ClaudiePool::Dynamic(from, at) => {

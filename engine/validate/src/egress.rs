@@ -48,7 +48,7 @@ fn is_proxy_address(text: &str) -> bool {
 }
 
 /// Whether a text has only letters, digits and these signs, and is not empty.
-fn is_made_of(text: &str, signs: &str) -> bool {
+pub(super) fn is_made_of(text: &str, signs: &str) -> bool {
     let allowed = |c: char| c.is_ascii_alphanumeric() || signs.contains(c);
     !text.is_empty() && text.chars().all(allowed)
 }

@@ -36,6 +36,9 @@ run_package_tool() {
     fi
     tail -n 15 "$var/packages.log" >&2
     [ -z "$unresolved" ] || fail_unresolved "$unresolved"
+    ! grep -q 'remove is disabled' "$var/packages.log" ||
+        fail 65 "installing ${wanted:-a package} would remove other packages: take it out of \`packages\`, or use an" \
+            "image without them"
     not_found="No match for argument|Unable to locate package|^E: Version '.* was not found"
     # A mirror may lack a dependency for a while; uploaded packages lack it for good.
     [ -z "${Q_UPLOADED:-}" ] || not_found="$not_found|nothing provides .* needed by|Depends: .* is not installable"
@@ -104,12 +107,13 @@ install_packages() {
         # Finish an interrupted installation.
         [ -z "$(ls /var/lib/dpkg/updates 2>/dev/null)" ] || run_package_tool dpkg --configure -a
         run_package_tool apt-get -q update
-        run_package_tool apt-get -q -y --no-install-recommends -o DPkg::Lock::Timeout=20 install "$@"
+        run_package_tool apt-get -q -y --no-install-recommends -o DPkg::Lock::Timeout=20 \
+            ${keeps_installed:+--no-remove} install "$@"
     elif has dnf; then
         # shellcheck disable=SC2046 # a list of words
-        set -- $(echo "$@" | sed 's/iproute2/iproute/; s/iputils-ping/iputils/
-            s/conntrack/conntrack-tools/; s/iptables/iptables-nft/
-            s/open-iscsi/iscsi-initiator-utils/; s/nfs-common/nfs-utils/')
+        set -- $(printf '%s\n' "$@" | sed 's/^iproute2$/iproute/; s/^iputils-ping$/iputils/
+            s/^conntrack$/conntrack-tools/; s/^iptables$/iptables-nft/
+            s/^open-iscsi$/iscsi-initiator-utils/; s/^nfs-common$/nfs-utils/')
         if [ -d "$uploaded/rpms" ]; then
             run_package_tool dnf -q -y --disablerepo='*' install "$uploaded"/rpms/*.rpm
             for name in "$@"; do

@@ -11,6 +11,7 @@ for name in balancer services api-proxy; do
     remove_proxy
 done
 [ ! -d "$kubernetes" ] || remove_kubernetes
+[ ! -d "$var/host-settings" ] || remove_host_settings
 remove_access
 close_other_firewall
 set_proxy

@@ -3,10 +3,10 @@
 use crate::egress::with_egress;
 use crate::machine::RemoteMachine;
 use crate::scripts::{
-    ACCESS, EGRESS, FAILOVER_LIB, HAPROXY_LIB, INSTALL_HAPROXY, MARK_PREPARED, MESH_DOWN, MESH_UP,
-    OTHER_CLUSTER, OTHER_FIREWALLS, PACKAGES, PODS, PREPARE_MACHINE, REMOVE_FAILOVER,
-    REMOVE_HAPROXY, REMOVE_KUBERNETES, REMOVE_LINKS, REMOVE_PEER, REMOVE_STANDBY, RESET, SET_LINKS,
-    STANDBY_LIB,
+    ACCESS, EGRESS, FAILOVER_LIB, HAPROXY_LIB, HOST_SETTINGS, INSTALL_HAPROXY, MARK_PREPARED,
+    MESH_DOWN, MESH_UP, OTHER_CLUSTER, OTHER_FIREWALLS, PACKAGES, PODS, PREPARE_MACHINE,
+    REMOVE_FAILOVER, REMOVE_HAPROXY, REMOVE_KUBERNETES, REMOVE_LINKS, REMOVE_PEER, REMOVE_STANDBY,
+    RESET, SET_LINKS, STANDBY_LIB,
 };
 use crate::{
     JobRunner, LIMIT, MachineAdapter, MachineJob, PREPARE_LIMIT, haproxy, kubernetes, links,
@@ -31,6 +31,13 @@ impl<R: JobRunner> MachineAdapter<R> {
         match &resource.spec {
             ResourceSpec::Host { .. } => {
                 self.prepare(at, &resource.spec, fingerprint).await?;
+                Ok(Reply::Done)
+            }
+            ResourceSpec::HostSettings { settings } => {
+                let source = self.host_settings.as_ref();
+                let source = source.ok_or_else(|| unsupported_call(call))?;
+                at.run_with_packages(source.job(&at.machine, settings)?)
+                    .await?;
                 Ok(Reply::Done)
             }
             ResourceSpec::LoadBalancer { forwards } => {
@@ -68,6 +75,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             | ResourceSpec::ControlPlane { .. }
             | ResourceSpec::Worker { .. }
             | ResourceSpec::RecordSet { .. }
+            | ResourceSpec::Addon(_)
             | ResourceSpec::StoragePool { .. } => Err(unsupported_call(call)),
         }
     }
@@ -129,6 +137,7 @@ impl<R: JobRunner> MachineAdapter<R> {
                     PODS,
                     OTHER_CLUSTER,
                     REMOVE_KUBERNETES,
+                    HOST_SETTINGS,
                     RESET,
                 ];
                 MachineJob::changing("reset the machine", &parts, RESET_LIMIT)
@@ -156,6 +165,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             | Kind::ControlPlane
             | Kind::Worker
             | Kind::RecordSet
+            | Kind::Addon
             | Kind::StoragePool
             | Kind::ClusterDns
             | Kind::StorageNode => return Err(unsupported_call(call)),

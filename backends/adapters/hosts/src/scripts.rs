@@ -41,3 +41,7 @@ pub(crate) const REMOVE_FAILOVER: &str = include_str!("../scripts/remove_failove
 pub(crate) const STANDBY_LIB: &str = include_str!("../scripts/standby_lib.sh");
 pub(crate) const INSTALL_STANDBY: &str = include_str!("../scripts/install_standby.sh");
 pub(crate) const REMOVE_STANDBY: &str = include_str!("../scripts/remove_standby.sh");
+pub(crate) const HOST_SETTINGS: &str = include_str!("../scripts/host_settings.sh");
+pub(crate) const REGISTRIES: &str = include_str!("../scripts/registries.sh");
+pub(crate) const SET_HOST_SETTINGS: &str = include_str!("../scripts/set_host_settings.sh");
+pub(crate) const PROBE_HOST_SETTINGS: &str = include_str!("../scripts/probe_host_settings.sh");

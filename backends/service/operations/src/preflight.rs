@@ -1,6 +1,9 @@
 //! Asks providers whether they can make what a plan needs, and looks for the files that it needs.
 
 mod files;
+mod host_settings;
+
+pub use host_settings::missing_on_standby;
 
 use crate::messages::Messages;
 use crate::retry;
@@ -54,6 +57,11 @@ pub async fn preflight(
                   current directory".to_owned(),
         }));
     }
+    problems.extend(host_settings::missing_sources(
+        &world.manifest,
+        &preview.plan,
+        messages,
+    ));
     problems.extend(files::missing_files(world, &preview.plan, messages).await);
     problems
 }

@@ -6,6 +6,7 @@ use quorate_driver::StopRequest;
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::observation::Observation;
+use quorate_operations::preflight::missing_on_standby;
 use quorate_operations::recover::RECOVER_COMMAND;
 use quorate_operations::world::RealWorld;
 use quorate_operations::{Messages, OperationError};
@@ -155,6 +156,10 @@ pub async fn check_standby(
     store: &StateStore,
 ) -> Result<(), OperationError> {
     let world = RealWorld::open(manifest, Some(store), None).map_err(OperationError::Problems)?;
+    let missing = missing_on_standby(manifest);
+    if !missing.is_empty() {
+        return Err(OperationError::Problems(missing));
+    }
     let engine = world.observe().await?;
     match engine.observation().and_then(obstacle) {
         None => Ok(()),

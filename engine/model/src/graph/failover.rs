@@ -2,6 +2,7 @@
 
 use super::builder::GraphBuilder;
 use super::load_balancing::{entry_nodes, roles_on};
+use crate::host_settings::local_sources;
 use crate::random::hash_name;
 use crate::resource::{AgentDuties, ResourceSpec, ServiceBalancer};
 use crate::topology::{Node, Topology};
@@ -60,8 +61,10 @@ impl GraphBuilder<'_> {
                 continue;
             };
             let names = serde_json::to_string(&(&spec.providers, &spec.load_balancers, &spec.dns));
+            // An update checks that the standby has the files and logins with which it replaces machines.
+            let sources = local_sources(&topology.manifest).join("\n");
             let standby = ResourceSpec::Standby {
-                names: hash_name(&names.expect("a manifest is plain data")),
+                names: hash_name(&(names.expect("a manifest is plain data") + &sources)),
             };
             let links = node.id.child("links");
             self.add(

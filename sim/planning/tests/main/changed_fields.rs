@@ -210,6 +210,21 @@ fn each_field_changes_without_an_interruption_or_is_refused() {
     insta::assert_snapshot!(table);
 }
 
+/// At Hetzner, the machine type determines the system disk.
+#[test]
+fn system_disks_change_without_an_interruption_where_they_can_be_chosen() {
+    let mut manifest = living();
+    manifest["spec"]["providers"][1]["type"] = json!("aws");
+    let workers = &mut manifest["spec"]["nodePools"][1];
+    workers["provider"] = json!("htz-b");
+    workers["region"] = json!("eu-central-1");
+    workers["machineType"] = json!("t3.large");
+    let old = valid(&manifest).expect("it is valid");
+    manifest["spec"]["nodePools"][1]["systemDisk"] = json!("100Gi");
+    let new = valid(&manifest).expect("it is valid");
+    assert_eq!(outcome(&old, &new), Ok("converges"));
+}
+
 #[test]
 fn random_pairs_of_fields_change_without_an_interruption_or_are_refused() {
     let (living, mut wrong) = (living(), Vec::new());

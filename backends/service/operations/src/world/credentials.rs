@@ -3,11 +3,11 @@
 //! Only the adapter that needs a secret gets it.
 
 use quorate_adapter_contract::{PreflightProblem, Secret};
-use quorate_hosts::SshIdentity;
+use quorate_hosts::{SshIdentity, expanded};
 use quorate_manifest::manifest::{Credentials, Manifest, Provider, Ssh};
 use quorate_vendor_http::UserEnvironment;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
 
@@ -103,14 +103,6 @@ fn text(credentials: &Credentials, whose: &str) -> Result<Option<String>, Prefli
             what: format!("{whose}: the Secret {name} is inside a Kubernetes cluster"),
             fix: "name an environment variable or a file instead".to_owned(),
         }),
-    }
-}
-
-/// `~/` is the home directory, as in a shell.
-pub(super) fn expanded(path: &str) -> PathBuf {
-    match (path.strip_prefix("~/"), env::home_dir()) {
-        (Some(rest), Some(home)) => home.join(rest),
-        _ => PathBuf::from(path),
     }
 }
 

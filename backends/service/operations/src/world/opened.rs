@@ -5,7 +5,9 @@ use super::adapters::{OpenedAdapters, abandoned_providers, open_adapters};
 use super::{Logins, problem, ssh_access};
 use crate::former_manifests::{abandoned_records, former_manifests, former_records};
 use quorate_adapter_contract::PreflightProblem;
-use quorate_hosts::{MachineAdapter, MachineSettings, SshTimeouts, StandbySetup};
+use quorate_hosts::{
+    HostSettingsSource, MachineAdapter, MachineSettings, SshTimeouts, StandbySetup, expanded,
+};
 use quorate_manifest::manifest::{Manifest, Role, StorageEngine};
 use quorate_reconcile::journal::{JournalEntry, JournalState};
 use quorate_state::{
@@ -82,6 +84,10 @@ impl OpenedProviders {
         let hosts = hosts
             .with_ceph_pools(mounting.map(|pool| pool.name.to_string()).collect())
             .with_standbys(store.and_then(|store| standby_setup(manifest, store)))
+            .with_host_settings(HostSettingsSource {
+                manifest: Arc::clone(manifest),
+                compares_local_files: store.is_none_or(|it| it.command() != LockHolder::STANDBY),
+            })
             .with_maintenance(manifest.spec.maintenance.clone())
             .with_network_plugin(kubernetes.map(|k| k.cni.name))
             .with_authorities_after(kubernetes.and_then(|k| k.ca_issued_after));
@@ -104,7 +110,7 @@ fn standby_setup(manifest: &Manifest, store: &StateStore) -> Option<StandbySetup
     let state = quorate_bucket::BucketUrl::parse(store.place().to_str()?).ok()?;
     // A standby passes its own home on.
     let is_standby = store.command() == LockHolder::STANDBY;
-    let home = super::credentials::expanded(if is_standby { "." } else { &standbys.home });
+    let home = expanded(if is_standby { "." } else { &standbys.home });
     Some(StandbySetup::new(
         state.to_string(),
         PROGRAM,

@@ -42,7 +42,8 @@ impl PlanBuilder<'_> {
                 MachineCondition::Lost(reason) => Some(self.replace_machine(node, &reason)),
             };
             let host = self.install(&node.id.child("host"), ready);
-            self.install(&node.id.child("peer"), host.or(ready));
+            let settings = self.first_host_settings(node, host.or(ready));
+            self.install(&node.id.child("peer"), settings.or(host).or(ready));
         }
     }
 

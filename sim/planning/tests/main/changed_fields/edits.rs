@@ -28,10 +28,26 @@ const TEXTS: &[&str] = &[
     "in/web",
     "100m",
     "64Mi",
+    "100Gi",
     "s3://other/other",
     "age1qyqszqgpqyqszqgpqyqszqgpqyqszqgpqyqszqgpqyqszqgpqyqs3290gq",
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB",
 ];
+
+/// Objects that need more fields to be valid than their schema requires, if they have this form.
+fn complete_objects(form: &Value) -> Vec<Value> {
+    let mut all = vec![
+        json!({"path": "/etc/other", "content": "other"}),
+        json!({"name": "other", "files": ["other.yaml"]}),
+        json!({"name": "other", "chart": {"path": "other"}}),
+        json!({"repository": "https://other.example.com", "name": "other", "version": "1.2.3"}),
+    ];
+    all.retain(|object| {
+        let mut fields = object.as_object().into_iter().flatten();
+        fields.all(|(name, _)| form["properties"].get(name).is_some())
+    });
+    all
+}
 
 /// A JSON pointer, and the value that replaces what is there. `null` removes it.
 pub(super) type Replacement = (String, Value);
@@ -194,7 +210,8 @@ impl Schema {
         let forms = self.forms(schema);
         match &forms[..] {
             [form] if form["properties"].is_object() => {
-                let (mut all, least) = (Vec::new(), self.values(form, None));
+                let least = [self.values(form, None), complete_objects(form)].concat();
+                let mut all = Vec::new();
                 for (name, field) in form["properties"].as_object().into_iter().flatten() {
                     for (below, values) in self.fresh(field, field.get("default")) {
                         let with = |value: &Value| {
@@ -269,6 +286,7 @@ impl Schema {
                 json!({"maxPods": 100}),
                 json!({"kind": "Deployment"}),
                 json!({"key": "other"}),
+                json!({"vm.swappiness": 1}),
             ]
         } else if is("array") {
             all(&form["items"])

@@ -1,0 +1,178 @@
+//! The files that host settings put on a machine, and where their content comes from.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use quorate_manifest::manifest::{Credentials, ImageRegistry, Manifest, NodePool};
+use quorate_manifest::text::to_utf8;
+use quorate_model::host_settings::{file_key, pool_registries, registry_key};
+use std::io::Read as _;
+use std::path::PathBuf;
+use std::{env, fs, io};
+
+/// Files are sent as a part of a script.
+const LARGEST_FILE: usize = 1 << 20;
+
+/// `scripts/registries.sh` copies the logins from this directory into containerd's configuration.
+const LOGINS: &str = "/var/lib/quorate/host-settings/logins";
+
+/// Why the content of a file is not available. No message contains any of that content.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ContentError {
+    #[error("{0} cannot be read: {1}")]
+    Unreadable(String, io::Error),
+    #[error("{0} is larger than 1 MiB")]
+    TooLarge(String),
+    #[error("the environment variable {0} is not set")]
+    Unset(String),
+    #[error("the Secret {0} is inside a Kubernetes cluster; use `env` or `file`")]
+    InCluster(String),
+    #[error("{0} does not have the form USERNAME:PASSWORD")]
+    NoLogin(String),
+    #[error("{0} must contain certificates in PEM format, and no private key")]
+    NoCertificates(String),
+}
+
+enum ContentSource<'a> {
+    Text(String),
+    Local(&'a str),
+    Certificates(&'a str),
+    Login(&'a Credentials),
+}
+
+/// A file on a machine.
+pub(super) struct ManagedFile<'a> {
+    /// The key of the setting that it belongs to.
+    pub(super) key: String,
+    pub(super) path: String,
+    pub(super) mode: &'a str,
+    source: ContentSource<'a>,
+}
+
+impl ManagedFile<'_> {
+    /// Whether the manifest alone determines its content.
+    pub(super) fn is_inline(&self) -> bool {
+        matches!(self.source, ContentSource::Text(_))
+    }
+
+    /// Reads its content anew, so that a service notices a rotated password.
+    pub(super) fn content(&self) -> Result<Vec<u8>, ContentError> {
+        match &self.source {
+            ContentSource::Text(text) => Ok(text.clone().into_bytes()),
+            ContentSource::Local(path) => read_bytes(path),
+            ContentSource::Login(credentials) => read_login(credentials).map(String::into_bytes),
+            ContentSource::Certificates(path) => {
+                let text = read_text(path)?;
+                if !text.contains("-----BEGIN CERTIFICATE-----") || text.contains("PRIVATE KEY") {
+                    return Err(ContentError::NoCertificates((*path).to_owned()));
+                }
+                Ok(text.into_bytes())
+            }
+        }
+    }
+}
+
+/// The files of a pool, and those of its registries.
+pub(super) fn managed_files<'a>(
+    manifest: &'a Manifest,
+    pool: &'a NodePool,
+) -> Vec<ManagedFile<'a>> {
+    let own = pool.files.iter().map(|file| ManagedFile {
+        key: file_key(file),
+        path: file.path.clone(),
+        mode: file.permissions(),
+        source: match &file.from {
+            Some(path) => ContentSource::Local(path),
+            None => ContentSource::Text(file.content.clone().unwrap_or_default()),
+        },
+    });
+    let registries = pool_registries(manifest, pool).iter();
+    own.chain(registries.flat_map(registry_files)).collect()
+}
+
+fn registry_files(registry: &ImageRegistry) -> Vec<ManagedFile<'_>> {
+    let directory = registry.directory();
+    let (mut sources, mut hosts) = (Vec::new(), String::new());
+    if let Some(ca) = &registry.ca {
+        // Without a hosts.toml, containerd trusts the directory's *.crt files.
+        let path = format!("{directory}/ca.crt");
+        hosts.push_str(&format!("ca = \"{path}\"\n"));
+        sources.push((path, ContentSource::Certificates(ca)));
+    }
+    for (at, mirror) in registry.mirrors.iter().enumerate() {
+        let url = mirror.url.trim_end_matches('/');
+        hosts.push_str(&format!("[host.\"{url}\"]\n"));
+        hosts.push_str("capabilities = [\"pull\", \"resolve\"]\n");
+        // Otherwise containerd appends /v2.
+        if url.contains("/v2/") {
+            hosts.push_str("override_path = true\n");
+        }
+        if let Some(ca) = &mirror.ca {
+            let path = format!("{directory}/mirror-{at}.pem");
+            hosts.push_str(&format!("ca = \"{path}\"\n"));
+            sources.push((path, ContentSource::Certificates(ca)));
+        }
+    }
+    if !registry.mirrors.is_empty() {
+        sources.push((
+            format!("{directory}/hosts.toml"),
+            ContentSource::Text(hosts),
+        ));
+    }
+    for (host, credentials) in registry.logins() {
+        sources.push((
+            format!("{LOGINS}/{host}"),
+            ContentSource::Login(credentials),
+        ));
+    }
+    let files = sources.into_iter().map(|(path, source)| ManagedFile {
+        key: registry_key(registry),
+        path,
+        mode: "0600",
+        source,
+    });
+    files.collect()
+}
+
+/// A login in base64, which containerd accepts and TOML need not escape.
+fn read_login(credentials: &Credentials) -> Result<String, ContentError> {
+    let (name, text) = match credentials {
+        Credentials::Env(name) => {
+            let text = env::var(name).map_err(|_| ContentError::Unset(name.clone()))?;
+            (name, text)
+        }
+        Credentials::File(path) => (path, read_text(path)?),
+        Credentials::Secret(name) => return Err(ContentError::InCluster(name.clone())),
+    };
+    let (user, password) = text.trim().split_once(':').unwrap_or_default();
+    // JSON and YAML have colons, too.
+    let is_document = user.contains(['"', '\n']) || password.starts_with([' ', '\r', '\n']);
+    if user.is_empty() || password.is_empty() || is_document {
+        return Err(ContentError::NoLogin(name.clone()));
+    }
+    Ok(STANDARD.encode(text.trim()))
+}
+
+fn read_text(path: &str) -> Result<String, ContentError> {
+    let text = String::from_utf8_lossy(&to_utf8(&read_bytes(path)?)).into_owned();
+    Ok(text.trim_start_matches('\u{feff}').to_owned())
+}
+
+fn read_bytes(path: &str) -> Result<Vec<u8>, ContentError> {
+    let mut bytes = Vec::new();
+    fs::File::open(expanded(path))
+        .and_then(|file| file.take(LARGEST_FILE as u64 + 1).read_to_end(&mut bytes))
+        .map_err(|error| ContentError::Unreadable(path.to_owned(), error))?;
+    if bytes.len() > LARGEST_FILE {
+        return Err(ContentError::TooLarge(path.to_owned()));
+    }
+    Ok(bytes)
+}
+
+/// A path of the manifest, in which `~/` is the home directory, as in a shell.
+#[must_use]
+pub fn expanded(path: &str) -> PathBuf {
+    match (path.strip_prefix("~/"), env::home_dir()) {
+        (Some(rest), Some(home)) => home.join(rest),
+        _ => PathBuf::from(path),
+    }
+}

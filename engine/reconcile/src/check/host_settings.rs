@@ -1,0 +1,34 @@
+//! The check of host settings: machines that are in service get them one after the other.
+
+use super::PlanCheck;
+use crate::plan::Step;
+use quorate_model::call::Verb;
+use quorate_model::resource::{Kind, ResourceSpec};
+
+impl PlanCheck<'_> {
+    /// An update begins only after the one before it has succeeded.
+    pub(super) fn host_settings(&mut self, at: usize, step: &Step) {
+        if !self.reconfigures_peer(step) {
+            return;
+        }
+        let mut earlier = self.plan.steps[..at].iter();
+        if let Some(before) = earlier.rposition(|it| self.reconfigures_peer(it))
+            && !self.requires(at, before)
+        {
+            let text = format!("{} does not wait for step {}", step.title(), before + 1);
+            self.report(at, text);
+        }
+    }
+
+    fn reconfigures_peer(&self, step: &Step) -> bool {
+        let spec = step.desired.as_ref().map(|it| &it.spec);
+        if !matches!(spec, Some(ResourceSpec::HostSettings { .. })) {
+            return false;
+        }
+        let machine = step.resource.machine();
+        let peer = self.by_resource.get(&machine.child("peer"));
+        let creates = |at: &usize| self.plan.steps[*at].verb == Verb::Create;
+        self.observed.installed(&machine, Kind::Peer).is_some()
+            && !peer.into_iter().flatten().any(creates)
+    }
+}

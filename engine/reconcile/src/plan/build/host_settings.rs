@@ -1,0 +1,207 @@
+//! Host settings: a new machine gets them before it joins the mesh, and the others one after the other.
+//!
+//! A sysctl or a file can break a machine although it was applied without an error. So a plan changes those on one
+//! machine only, while all others are healthy. Registries affect only later image pulls, so one plan changes them
+//! everywhere, even during an outage.
+
+use super::PlanBuilder;
+use crate::plan::condition::MachineCondition;
+use crate::plan::differences::DIFFERS;
+use crate::plan::draft::StepRef;
+use quorate_manifest::manifest::Role;
+use quorate_manifest::time::Span;
+use quorate_model::call::Verb;
+use quorate_model::host_settings::{differ_only_in_registries, host_settings, is_unfinished};
+use quorate_model::resource::{Kind, NodeSettings, Resource, ResourceId, ResourceSpec};
+use quorate_model::topology::Node;
+use std::sync::Arc;
+
+/// By default, Kubernetes shows a node as Ready for up to 50 seconds after it has failed.
+const FAILURE_SHOWS_AFTER: Span = Span::from_secs(60);
+
+/// A machine of the mesh whose settings differ from those of its pool.
+struct OutdatedMachine<'a> {
+    node: &'a Node,
+    /// What differs, for people.
+    changes: String,
+    /// More than its registries changes.
+    may_break: bool,
+    /// It does not work now, and the settings may be the remedy.
+    is_broken: bool,
+}
+
+fn settings_id(node: &Node) -> ResourceId {
+    node.id.child("host-settings")
+}
+
+impl<'a> PlanBuilder<'a> {
+    /// Applies the settings to a machine that has not joined the mesh, after the step that prepares it.
+    pub(super) fn first_host_settings(
+        &mut self,
+        node: &Node,
+        prepared: Option<StepRef>,
+    ) -> Option<StepRef> {
+        if self.is_peer(node) {
+            return None;
+        }
+        let step = self.update_host_settings(node)?;
+        if let Some(prepared) = prepared {
+            self.draft.after(step, prepared);
+        }
+        Some(step)
+    }
+
+    /// Updates the machines whose turn it is, and names those that wait.
+    pub(super) fn roll_host_settings(&mut self) {
+        let outdated = self.outdated_machines();
+        if outdated.is_empty() {
+            return;
+        }
+        let obstacle = self.rollout_obstacle();
+        // Repairs do not wait for settings.
+        let disruptions = match obstacle {
+            None => self.disruptions(),
+            Some(_) => Vec::new(),
+        };
+        let (mut last, mut watched) = (None, None::<&Node>);
+        for machine in &outdated {
+            let id = settings_id(machine.node);
+            let needs_health = machine.may_break && !machine.is_broken;
+            if let Some(first) = watched {
+                let changes = &machine.changes;
+                let why = format!("will be updated after {} is healthy: {changes}", first.id);
+                self.draft.postpone(id, why);
+            } else if let Some(why) = obstacle.clone().filter(|_| needs_health) {
+                // Another plan follows one that has steps.
+                match self.draft.is_empty() {
+                    true => self.draft.block(&id, why),
+                    false => self.draft.postpone(id, why),
+                }
+            } else if let Some(step) = self.update_host_settings(machine.node) {
+                if let Some(host) = self.draft.creating_step(&machine.node.id.child("host")) {
+                    self.draft.after_end(step, host);
+                }
+                if let Some(before) = last.replace(step) {
+                    self.draft.after(step, before);
+                }
+                watched = machine.may_break.then_some(machine.node);
+            }
+        }
+        let Some(mut last) = last else { return };
+        if let Some(node) = watched
+            && (!disruptions.is_empty() || (outdated.len() > 1 && self.is_canary(node)))
+        {
+            let why = "until a failure of the machine would be visible";
+            let target = (&settings_id(node), Kind::Host, "");
+            let pause = self.draft.pause(target, why, FAILURE_SHOWS_AFTER);
+            self.draft.after(pause, last);
+            last = pause;
+        }
+        for step in disruptions {
+            self.draft.after_end(step, last);
+        }
+    }
+
+    /// The outdated machines in the order of their updates: broken ones first, control plane nodes last.
+    fn outdated_machines(&self) -> Vec<OutdatedMachine<'a>> {
+        let desired = self.desired;
+        let manifest = &desired.topology.manifest;
+        let pools = manifest.spec.node_pools.iter();
+        let wanted: Vec<_> = pools.map(|pool| host_settings(manifest, pool)).collect();
+        let outdated = desired.topology.nodes.iter().filter_map(|node| {
+            let (reported, wanted) = (self.reported_host_settings(node)?, &wanted[node.pool]);
+            (reported != wanted && self.is_peer(node)).then(|| OutdatedMachine {
+                node,
+                changes: wanted.changes_since(reported).unwrap_or_default(),
+                may_break: !differ_only_in_registries(reported, wanted),
+                is_broken: is_unfinished(reported) || !self.machine_works(node),
+            })
+        });
+        let mut outdated: Vec<_> = outdated.collect();
+        let is_member = |it: &OutdatedMachine<'_>| it.node.has_role(Role::ControlPlane);
+        // A rollout stops at the control plane node with which the cluster fails. That change can be reverted.
+        if self.cluster().is_none() && outdated.iter().filter(|it| is_member(it)).count() == 1 {
+            for machine in &mut outdated {
+                machine.is_broken |= is_member(machine);
+            }
+        }
+        outdated.sort_by_key(|it| (!it.is_broken, it.may_break, is_member(it)));
+        outdated
+    }
+
+    /// The step that gives a machine the settings of its pool, unless it has them.
+    fn update_host_settings(&mut self, node: &Node) -> Option<StepRef> {
+        let (settings, none) = (self.wanted_host_settings(node), NodeSettings::default());
+        let reported = self.reported_host_settings(node).unwrap_or(&none);
+        let why = match is_unfinished(reported) {
+            true => "its last update did not finish".to_owned(),
+            false => format!("{DIFFERS}: {}", settings.changes_since(reported)?),
+        };
+        let resource = Arc::new(Resource {
+            id: settings_id(node),
+            provider: node.provider.clone(),
+            spec: ResourceSpec::HostSettings { settings },
+        });
+        Some(self.draft.step(Verb::Update, &resource, &why))
+    }
+
+    fn wanted_host_settings(&self, node: &Node) -> NodeSettings {
+        let manifest = &self.desired.topology.manifest;
+        host_settings(manifest, &manifest.spec.node_pools[node.pool])
+    }
+
+    fn reported_host_settings(&self, node: &Node) -> Option<&'a NodeSettings> {
+        let report = self.observed.machines.get(&node.id)?.as_ref().ok()?;
+        (*self.condition(&node.id) == MachineCondition::Fine).then_some(&*report.host_settings)
+    }
+
+    fn is_peer(&self, node: &Node) -> bool {
+        let peer = self.installed(self.condition(&node.id), &node.id, Kind::Peer);
+        peer.is_some()
+    }
+
+    /// Whether a machine does its work, as far as the observation shows.
+    fn machine_works(&self, node: &Node) -> bool {
+        let id = &node.id;
+        // A service that has stopped has the fingerprint 0.
+        let runs = |kind: &Kind| self.observed.installed(id, *kind) != Some(0);
+        let services = [Kind::Host, Kind::ApiProxy, Kind::LoadBalancer, Kind::Worker];
+        let is_node = node.has_role(Role::ControlPlane) || node.has_role(Role::Worker);
+        let serves = self.cluster().filter(|_| is_node).is_none_or(|view| {
+            self.index.node(id).is_some_and(|it| it.ready)
+                && (view.members.iter()).all(|it| it.machine != *id || it.healthy)
+        });
+        self.is_peer(node) && services.iter().all(runs) && serves
+    }
+
+    /// Why no machine that works may be put at risk now.
+    fn rollout_obstacle(&self) -> Option<String> {
+        let topology = &self.desired.topology;
+        if let Some(node) = topology.nodes.iter().find(|it| !self.machine_works(it)) {
+            return Some(format!(
+                "will be updated once {} is healthy; if the new settings broke it, revert them",
+                node.id
+            ));
+        }
+        let lacks_member =
+            topology.manifest.spec.kubernetes.is_some() && !self.all_members_healthy();
+        let why = "will be updated once every etcd member has joined and is healthy";
+        lacks_member.then(|| why.to_owned())
+    }
+
+    /// The steps that take a node or an etcd member out of service. Their guards must see what the settings did.
+    fn disruptions(&self) -> Vec<StepRef> {
+        let steps = self.draft.steps();
+        let steps = steps.filter(|(_, it)| it.verb == Verb::Drain || it.change.is_some());
+        steps.map(|(at, _)| at).collect()
+    }
+
+    /// Whether the rollout waits after this machine: it runs etcd, or is the first of its pool with the settings.
+    fn is_canary(&self, node: &Node) -> bool {
+        let wanted = self.wanted_host_settings(node);
+        let nodes = self.desired.topology.nodes.iter();
+        let mut pool = nodes.filter(|it| it.pool == node.pool);
+        node.has_role(Role::ControlPlane)
+            || pool.all(|it| self.reported_host_settings(it) != Some(&wanted))
+    }
+}

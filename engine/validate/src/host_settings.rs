@@ -1,0 +1,187 @@
+//! The packages, files, sysctls and kernel modules of node pools: well formed, and none that the cluster manages.
+
+use super::egress::is_made_of;
+use super::view::{ManifestView, with_paths};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{HostFile, NodePool};
+use std::collections::BTreeSet;
+
+const INVALID: &str = "host-setting-invalid";
+const OWNED: &str = "host-setting-owned";
+
+/// The beginnings of paths that Quorate, kubeadm or the kernel write.
+const OWNED_PATHS: &str = "/dev/ /proc/ /run/ /sys/ /etc/quorate/ /opt/quorate/ /var/lib/quorate \
+    /var/lib/etcd/ /var/lib/containerd/ /var/lib/kubelet/pki/ /var/lib/kubelet/pods/ /etc/kubernetes/pki/ \
+    /etc/systemd/system/quorate- /etc/ssh/ssh_host_";
+
+/// Single files that they write.
+const OWNED_FILES: &str = "/etc/hosts /etc/fstab /etc/containerd/config.toml /var/lib/kubelet/config.yaml \
+    /var/lib/kubelet/kubeadm-flags.env /etc/systemd/system/kubelet.service \
+    /etc/systemd/system/kubelet.service.d/10-kubeadm.conf /etc/kubernetes/admin.conf /etc/kubernetes/kubelet.conf \
+    /etc/kubernetes/controller-manager.conf /etc/kubernetes/scheduler.conf /etc/kubernetes/manifests/etcd.yaml \
+    /etc/kubernetes/manifests/kube-apiserver.yaml /etc/kubernetes/manifests/kube-controller-manager.yaml \
+    /etc/kubernetes/manifests/kube-scheduler.yaml /etc/cni/net.d/10-quorate.conflist \
+    /etc/sysctl.d/60-quorate.conf /etc/sysctl.d/zz-quorate-pool.conf /etc/modules-load.d/quorate.conf \
+    /etc/modules-load.d/quorate-pool.conf /etc/passwd /etc/shadow /etc/group /etc/sudoers";
+
+/// The sysctls that Quorate sets, with their values.
+const OWNED_SYSCTLS: [(&str, &str); 6] = [
+    ("net.ipv4.ip_forward", "1"),
+    ("net.ipv4.conf.all.forwarding", "1"),
+    ("net.bridge.bridge-nf-call-iptables", "1"),
+    ("net.bridge.bridge-nf-call-ip6tables", "1"),
+    ("net.ipv4.tcp_rto_max_ms", "1000"),
+    ("net.ipv4.tcp_retries2", "255"),
+];
+
+pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+    for (path, pool) in view.pools() {
+        names(&path, pool, found);
+        for (name, value) in &pool.sysctls {
+            found.extend(sysctl(&path.field("sysctls"), name, &value.to_string()));
+        }
+        let mut paths = BTreeSet::new();
+        for (path, entry) in with_paths(path.field("files"), &pool.files) {
+            file(&path, entry, found);
+            if is_owned(view, &entry.path) {
+                let message = format!("`{}` is managed by the cluster or the system", entry.path);
+                found.push(
+                    Finding::error(OWNED, &path.field("path"), message)
+                        .why("replacing it could break the machine, and would not last")
+                        .fix("use another path, or the manifest's own field for this setting"),
+                );
+            }
+            if !paths.insert(&entry.path) {
+                found.push(
+                    Finding::error(INVALID, &path, format!("`{}` is listed twice", entry.path))
+                        .why("one entry would overwrite the other")
+                        .fix("remove one of the two"),
+                );
+            }
+        }
+    }
+}
+
+fn names(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
+    for (field, what, names, signs) in [
+        ("packages", "package", &pool.packages, ".+-_"),
+        ("kernelModules", "kernel module", &pool.kernel_modules, "-_"),
+    ] {
+        for (path, name) in with_paths(path.field(field), names) {
+            // apt removes a package whose name is followed by a hyphen.
+            if !is_made_of(name, signs) || name.starts_with(['-', '.']) || name.ends_with('-') {
+                found.push(
+                    Finding::error(INVALID, &path, format!("`{name}` is not a {what} name"))
+                        .why("each entry is used as a single name, and no shell expands it")
+                        .fix("write one name in each entry, without a version or options"),
+                );
+            }
+        }
+    }
+}
+
+fn sysctl(path: &Path, name: &str, value: &str) -> Option<Finding> {
+    // A slash stands for a dot in the name of an interface.
+    let is_name = name.split(['.', '/']).all(|part| is_made_of(part, "-_"))
+        && name.split_once('.').is_some_and(|it| !it.0.contains('/'));
+    if !is_name || value.is_empty() || value.contains(char::is_control) {
+        return Some(
+            Finding::error(INVALID, path, format!("`{name}: {value}` is not a sysctl"))
+                .why("a sysctl has a name with dots and without wildcards, and a value")
+                .fix("write it like `vm.max_map_count: 262144`"),
+        );
+    }
+    let (_, needed) = OWNED_SYSCTLS.iter().find(|it| it.0 == name)?;
+    (value != *needed).then(|| {
+        Finding::error(OWNED, path, format!("Quorate sets `{name}` to {needed}"))
+            .why("the cluster's network depends on this value")
+            .fix("remove the sysctl")
+    })
+}
+
+fn file(path: &Path, file: &HostFile, found: &mut Vec<Finding>) {
+    let is_part = |part: &str| is_made_of(part, ".-_+@:=,~") && part != "." && part != "..";
+    let below_root = file.path.strip_prefix('/');
+    if !below_root.is_some_and(|it| it.split('/').all(is_part)) {
+        let message = format!("`{}` is not a plain absolute file path", file.path);
+        found.push(
+            Finding::error(INVALID, &path.field("path"), message)
+                .why("its parts can contain only ASCII letters, digits and `.-_+@:=,~`, and cannot be `..`")
+                .fix("write it like `/etc/motd`"),
+        );
+    }
+    if file.content.is_some() == file.from.is_some() {
+        found.push(
+            Finding::error(INVALID, path, "the file needs exactly one source")
+                .why("its content comes either from the manifest or from a local file")
+                .fix("set either `content` or `from`"),
+        );
+    }
+    let mode = file.permissions();
+    if !(3..=4).contains(&mode.len()) || !mode.chars().all(|it| it.is_digit(8)) {
+        found.push(
+            Finding::error(
+                INVALID,
+                &path.field("mode"),
+                format!("`{mode}` is not a file mode"),
+            )
+            .why("a mode has three or four octal digits")
+            .fix("write it in quotes, like `\"0600\"`"),
+        );
+    }
+}
+
+fn is_owned(view: ManifestView<'_>, path: &str) -> bool {
+    let mut registries = view.spec.kubernetes.iter().flat_map(|it| &it.registries);
+    OWNED_PATHS.split(' ').any(|it| path.starts_with(it))
+        || OWNED_FILES.split(' ').any(|it| path == it)
+        || path.ends_with("/.ssh/authorized_keys")
+        || registries.any(|it| path.starts_with(&format!("{}/", it.directory())))
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::{INVALID, OWNED};
+    use crate::rule_cases::{RuleCase, assert_codes, case};
+    use serde_json::json;
+
+    pub(crate) fn cases() -> Vec<RuleCase> {
+        let at = |field: &str| format!("/spec/nodePools/0/{field}");
+        let wrong = |code, field: &str, value| case(code, &at(field), value).with_error();
+        let file = |path: &str| json!({"path": path, "content": ""});
+        vec![
+            wrong(INVALID, "packages", json!(["htop jq"])),
+            wrong(INVALID, "packages", json!(["containerd-"])),
+            wrong(INVALID, "kernelModules", json!(["-r"])),
+            wrong(INVALID, "sysctls", json!({"swappiness": 1})),
+            wrong(INVALID, "sysctls", json!({"vm.//.x": 1})),
+            wrong(OWNED, "sysctls", json!({"net.ipv4.ip_forward": 0})),
+            wrong(INVALID, "files", json!([file("motd")])),
+            wrong(INVALID, "files", json!([file("/etc/../etc/hosts")])),
+            wrong(INVALID, "files", json!([file("/a"), file("/a")])),
+            wrong(INVALID, "files", json!([{"path": "/a"}])),
+            wrong(
+                INVALID,
+                "files",
+                json!([{"path": "/a", "from": "a", "mode": "u+x"}]),
+            ),
+            wrong(
+                OWNED,
+                "files",
+                json!([file("/var/lib/etcd/member/snap/db")]),
+            ),
+            wrong(OWNED, "files", json!([file("/etc/hosts")])),
+            RuleCase::clean(&at("files"), json!([file("/etc/hosts.allow")]))
+                .and_set(&at("packages"), json!(["g++"]))
+                .and_set(
+                    &at("sysctls"),
+                    json!({"net.ipv4.ip_forward": 1, "net.ipv4.tcp_rmem": "1\t2 3"}),
+                ),
+        ]
+    }
+
+    #[test]
+    fn host_setting_rules_report_their_codes() {
+        assert_codes(cases());
+    }
+}
