@@ -150,11 +150,15 @@ fn apply_ends_with_a_summary_and_next_commands() {
 
 #[test]
 fn plan_warns_about_disks_that_it_does_not_create() {
-    let cluster = SimulatedCluster::new();
-    cluster.write(&manifest(1, "cx23").replace("count: 1", "count: 1, disks: [{ size: 10Gi }]"));
+    let cluster = SimulatedCluster::at("digitalocean");
+    let droplets = manifest(1, "s-2vcpu-4gb")
+        .replace("hetzner", "digitalocean")
+        .replace("fsn1", "fra1")
+        .replace("debian-12", "debian-12-x64");
+    cluster.write(&droplets.replace("count: 1", "count: 1, disks: [{ size: 10Gi }]"));
     let printed = text(&cluster.run(&["plan", "shop.yaml"]));
     assert!(printed.contains("cannot add `disks`"), "{printed}");
-    cluster.write(&manifest(1, "cx23"));
+    cluster.write(&droplets);
     let printed = text(&cluster.run(&["plan", "shop.yaml"]));
     assert!(!printed.contains("`disks`"), "{printed}");
 }

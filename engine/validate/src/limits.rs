@@ -81,6 +81,9 @@ impl LimitCheck<'_> {
             if let Some(capacity) = pool.capacity {
                 self.resources(&path.field("capacity"), capacity);
             }
+            if let Some(size) = pool.system_disk {
+                self.at_most((&path, "systemDisk"), size, DISK_MAX);
+            }
             for (path, disk) in with_paths(path.field("disks"), &pool.disks) {
                 self.at_most((&path, "size"), disk.size, DISK_MAX);
             }

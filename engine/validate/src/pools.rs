@@ -3,6 +3,7 @@
 //! Does not check whether region and machine type exist, nor where control planes are.
 
 mod size;
+mod system_disk;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -21,6 +22,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 static_pool(&path, pool, found);
             } else if kind.has_machines() {
                 machine_pool(&path, pool, found);
+                found.extend(system_disk::problem(view, &path, pool));
             }
         }
         zero_amounts(&path, pool, found);
@@ -166,6 +168,7 @@ fn static_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
         ("zones", !pool.zones.is_empty()),
         ("image", pool.image.is_some()),
         ("spot", pool.spot),
+        ("systemDisk", pool.system_disk.is_some()),
     ];
     for (field, given) in idle {
         if given {

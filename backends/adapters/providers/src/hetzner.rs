@@ -1,4 +1,4 @@
-//! Hetzner Cloud: networks, firewalls and servers, over its API v1.
+//! Hetzner Cloud: networks, firewalls, servers and volumes, over its API v1.
 //!
 //! Names are unique in a project, so creation is idempotent by name, and all objects have labels to
 //! be found by. Creations and deletions continue as actions after the answer; the engine polls
@@ -16,6 +16,7 @@ mod responses;
 mod servers;
 #[cfg(test)]
 mod tests;
+mod volumes;
 
 pub(crate) use prices::list_prices;
 
@@ -25,8 +26,9 @@ use crate::cloud::{
     LabelMap, MachineOrder, MachineTypeOffer, MachineView, ObjectFilter, PowerOptions, VendorApi,
 };
 use ipnet::Ipv4Net;
+use quorate_adapter_contract::labels::OwnershipLabels;
 use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance, labels};
-use quorate_model::call::ApiError;
+use quorate_model::call::{ApiError, IdempotencyKey};
 use quorate_model::resource::{Resource, ResourceId};
 use quorate_vendor_http::hetzner::{DIALECT, ENDPOINT, failed_action, token};
 use quorate_vendor_http::http::{
@@ -56,6 +58,8 @@ pub(crate) const ACCESS: VendorAccess = VendorAccess {
 const GROUPS: ApiCollection =
     ApiCollection::new("/placement_groups", "placement_groups", "placement_group");
 
+const VOLUMES: ApiCollection = ApiCollection::new("/volumes", "volumes", "volume");
+
 const TYPES: ApiCollection = ApiCollection::new("/server_types", "server_types", "server_type");
 
 impl VendorApi for HetznerApi {
@@ -68,12 +72,13 @@ impl VendorApi for HetznerApi {
     const PER_PAGE: &'static str = "50";
     const UNIQUE_NAMES: bool = true;
     const MACHINES_PER_NETWORK: usize = 100;
+    const SEPARATE_DISKS: bool = true;
 
     const MACHINES: ApiCollection = ApiCollection::new("/servers", "servers", "server");
     const NETWORKS: ApiCollection = ApiCollection::new("/networks", "networks", "network");
     const FIREWALLS: ApiCollection = ApiCollection::new("/firewalls", "firewalls", "firewall");
     const KEYS: ApiCollection = ApiCollection::new("/ssh_keys", "ssh_keys", "ssh_key");
-    const REGION_EXTRAS: &'static [ApiCollection] = &[Self::KEYS, GROUPS];
+    const REGION_EXTRAS: &'static [ApiCollection] = &[Self::KEYS, GROUPS, VOLUMES];
     const REGIONS: ApiCollection = ApiCollection::new("/locations", "locations", "location");
 
     fn connect(
@@ -90,6 +95,25 @@ impl VendorApi for HetznerApi {
     /// A project has 3,600 requests, and earns one each second. Three quarters are left to other programs.
     fn rate_limit<'a>(_: &HttpRequest<'a>) -> Option<ApiRequestLimit<'a>> {
         Some(ApiRequestLimit::of_all(900, Duration::from_secs(1)))
+    }
+
+    async fn delete_object(
+        cloud: &CloudAdapter<Self>,
+        of: &ApiCollection,
+        object: &CloudObject,
+    ) -> Result<Value, ApiError> {
+        if *of == VOLUMES {
+            volumes::check_unused(object)?;
+        }
+        cloud.delete_by_id(of, object).await
+    }
+
+    async fn delete_disks(
+        cloud: &CloudAdapter<Self>,
+        machine: &ResourceId,
+        creation: Option<IdempotencyKey>,
+    ) -> Result<(), ApiError> {
+        volumes::delete(cloud, machine, creation).await
     }
 
     fn queries(_: &ApiCollection, owner: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {
@@ -215,10 +239,15 @@ impl VendorApi for HetznerApi {
 
     /// The API would delete a network and detach its servers.
     async fn in_use(
-        _: &CloudAdapter<Self>,
+        cloud: &CloudAdapter<Self>,
         of: &ApiCollection,
         object: &CloudObject,
     ) -> Result<bool, ApiError> {
+        // An extra stands in for a network that somebody has deleted.
+        let is_extra = |it: &&OwnershipLabels| *of == Self::NETWORKS && it.fingerprint == 0;
+        if let Some(extra) = object.ownership.as_ref().filter(is_extra) {
+            return servers::any_in(cloud, &extra.id).await;
+        }
         let holds = |to: &Application| to.server.is_some() || !to.applied_to_resources.is_empty();
         Ok(match *of {
             Self::NETWORKS => !object.read::<Network>()?.servers.is_empty(),

@@ -4,8 +4,8 @@
 //! profile. A request changes objects at once; whatever takes time is an action, which changes them
 //! again at its end. Time passes only with requests.
 //!
-//! Missing: volumes, load balancers, floating IPs, certificates, zones, own images, rescue systems,
-//! metrics.
+//! Missing: changes of volumes, load balancers, floating IPs, certificates, zones, own images, rescue
+//! systems, metrics.
 
 mod actions;
 mod addresses;
@@ -27,6 +27,7 @@ mod servers;
 mod store;
 #[cfg(test)]
 mod tests;
+mod volumes;
 
 use crate::account::{DeniedRequest, FakeAccount, VendorContext};
 use crate::clock::ScaledCalendar;

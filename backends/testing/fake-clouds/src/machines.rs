@@ -35,7 +35,10 @@ pub struct SimulatedMachine {
     pub nat: bool,
     /// Its private networks.
     pub private: Vec<PrivateAddress>,
-    /// The GiB of its additional disks that are deleted with it. A host need not make them.
+    /// The GiB of its boot disk, if the request has a size.
+    pub system_disk_gib: Option<u64>,
+    /// The GiB of its additional disks that are deleted with it; at Hetzner, of its attached volumes.
+    /// A host need not make them.
     pub disks_gib: Vec<u64>,
     /// The user data for cloud-init.
     pub user_data: String,
@@ -63,6 +66,7 @@ impl SimulatedMachine {
             public: public.as_str().and_then(|address| address.parse().ok()),
             nat: true,
             private: private.into_iter().collect(),
+            system_disk_gib: None,
             disks_gib,
             name: thing.name,
             user_data: thing.user_data.unwrap_or_default(),

@@ -4,6 +4,7 @@
 //! subtracted. So what is too large for them cannot fit, and what is smaller may still not fit.
 
 use super::{Cluster, NodePool, ProviderKind, StorageEngine};
+use crate::units::Bytes;
 
 const GB: u64 = 1_000_000_000;
 const GIB: u64 = 1 << 30;
@@ -21,6 +22,29 @@ const HETZNER: &[(u64, &[&str])] = &[
     (640, &["cpx62"]),
     (960, &["ccx63"]),
 ];
+
+/// The smallest volume that Hetzner sells, in GiB.
+const HETZNER_VOLUME_GIB_MIN: u64 = 10;
+
+impl ProviderKind {
+    /// Returns the size in GiB in which an additional disk is ordered.
+    #[must_use]
+    pub fn disk_gib(self, size: Bytes) -> u64 {
+        let gib = size.0.div_ceil(GIB);
+        match self == Self::Hetzner {
+            true => gib.max(HETZNER_VOLUME_GIB_MIN),
+            false => gib,
+        }
+    }
+
+    /// Returns the size of the boot disk that is part of a machine type, if it is known.
+    #[must_use]
+    pub fn included_disk(self, machine_type: &str) -> Option<Bytes> {
+        let is_it = |known: &&str| known.eq_ignore_ascii_case(machine_type);
+        let (gb, _) = HETZNER.iter().find(|(_, types)| types.iter().any(is_it))?;
+        (self == Self::Hetzner).then_some(Bytes(gb * GB))
+    }
+}
 
 /// The bytes that a node has for volumes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,11 +102,9 @@ impl Cluster {
         let disks = self.added_disks(pool);
         let boot = self.boot_disk(pool);
         let Some(largest) = disks.iter().copied().max() else {
-            return match (self.storage_engine(), boot) {
-                (Some(StorageEngine::RookCeph), _) => DiskRoom::Unknown,
-                // Quorate does not make them there, so the user may.
-                (_, DiskRoom::Exactly(bytes)) if !pool.disks.is_empty() => DiskRoom::AtLeast(bytes),
-                _ => boot,
+            return match self.storage_engine() {
+                Some(StorageEngine::RookCeph) => DiskRoom::Unknown,
+                Some(StorageEngine::Longhorn) | None => boot,
             };
         };
         match self.storage_engine() {
@@ -113,18 +135,36 @@ impl Cluster {
         }
     }
 
-    /// The boot disk of a pool's nodes: what Quorate orders at AWS and Google, what Azure's Linux images have,
+    /// Returns a pool's `systemDisk` in whole GiB, if its provider lets Quorate choose the size.
+    #[must_use]
+    pub fn system_disk_gib(&self, pool: &NodePool) -> Option<u64> {
+        use ProviderKind::{Digitalocean, Hetzner, Libvirt, Static};
+        let size = pool.system_disk?;
+        let provider = self.providers.iter().find(|it| it.name == pool.provider)?;
+        let endpoint = provider.endpoint.as_deref().unwrap_or_default();
+        let is_fixed = matches!(provider.kind, Digitalocean | Hetzner | Static)
+            || (provider.kind == Libvirt && endpoint.starts_with("lxc"));
+        (!is_fixed).then(|| size.0.div_ceil(GIB))
+    }
+
+    /// The boot disk of a pool's nodes: what Quorate orders, what Azure's Linux images have,
     /// and what Hetzner's types come with.
     #[must_use]
     pub fn boot_disk(&self, pool: &NodePool) -> DiskRoom {
+        if let Some(gib) = self.system_disk_gib(pool) {
+            let bytes = gib.saturating_mul(GIB);
+            return match self.provider_kind(pool) {
+                Some(ProviderKind::Aws | ProviderKind::Libvirt) => DiskRoom::AtLeast(bytes),
+                _ => DiskRoom::Exactly(bytes),
+            };
+        }
         match (self.provider_kind(pool), &pool.machine_type) {
             (Some(ProviderKind::Aws), _) => DiskRoom::AtLeast(40 * GIB),
             (Some(ProviderKind::Azure), _) => DiskRoom::AtLeast(30 * GIB),
             (Some(ProviderKind::Gcp), _) => DiskRoom::Exactly(50 * GIB),
-            (Some(ProviderKind::Hetzner), Some(name)) => {
-                let is_it = |known: &&str| known.eq_ignore_ascii_case(name);
-                let row = HETZNER.iter().find(|(_, types)| types.iter().any(is_it));
-                row.map_or(DiskRoom::Unknown, |(gb, _)| DiskRoom::Exactly(gb * GB))
+            (Some(kind), Some(name)) => {
+                let size = kind.included_disk(name);
+                size.map_or(DiskRoom::Unknown, |size| DiskRoom::Exactly(size.0))
             }
             _ => DiskRoom::Unknown,
         }
@@ -138,6 +178,34 @@ mod tests {
     use serde_json::json;
 
     #[test]
+    fn system_disk_is_ordered_only_where_its_size_can_be_chosen() {
+        for (kind, endpoint, ordered, room) in [
+            ("aws", None, Some(56), AtLeast(56 * GIB)),
+            ("openstack", None, Some(56), Exactly(56 * GIB)),
+            (
+                "libvirt",
+                Some("qemu:///system"),
+                Some(56),
+                AtLeast(56 * GIB),
+            ),
+            ("libvirt", Some("lxc:///system"), None, Unknown),
+            ("hetzner", None, None, Exactly(80 * GB)),
+            ("digitalocean", None, None, Unknown),
+            ("static", None, None, Unknown),
+        ] {
+            let cluster = json!({
+                "providers": [{"name": "p", "type": kind, "endpoint": endpoint}],
+                "nodePools": [{"name": "w", "provider": "p", "machineType": "cx33",
+                               "systemDisk": "60G"}],
+            });
+            let cluster: Cluster = serde_json::from_value(cluster).unwrap();
+            let pool = &cluster.node_pools[0];
+            let found = (cluster.system_disk_gib(pool), cluster.volume_room(pool));
+            assert_eq!(found, (ordered, room), "{kind}");
+        }
+    }
+
+    #[test]
     fn volumes_are_on_the_disks_that_the_storage_uses() {
         let (longhorn, ceph) = (Some("longhorn"), Some("rook-ceph"));
         let (none, two) = (&[][..], &["100Gi", "300Gi"][..]);
@@ -145,12 +213,13 @@ mod tests {
             (longhorn, "aws", two, true, Exactly(100 * GIB)),
             (longhorn, "aws", none, true, AtLeast(40 * GIB)),
             (longhorn, "hetzner", none, true, Exactly(80 * GB)),
-            (longhorn, "hetzner", two, true, AtLeast(80 * GB)),
+            (longhorn, "hetzner", two, true, Exactly(100 * GIB)),
             (longhorn, "static", none, true, Unknown),
             (ceph, "aws", two, true, Exactly(400 * GIB)),
             (ceph, "oci", two, true, Exactly(400 * GIB)),
             (ceph, "aws", none, false, Unknown),
-            (ceph, "hetzner", two, false, Unknown),
+            (ceph, "hetzner", two, true, Exactly(400 * GIB)),
+            (ceph, "digitalocean", two, false, Unknown),
             (ceph, "static", none, true, Unknown),
             (None, "gcp", two, true, AtLeast(300 * GIB)),
             (None, "gcp", none, true, Exactly(50 * GIB)),

@@ -2,10 +2,10 @@
 
 use quorate_manifest::manifest::ProviderKind;
 
-/// The smallest root disk at AWS, in GiB. Images bring 8, which the images of Kubernetes alone almost fill.
+/// The default root disk at AWS, in GiB. Images bring 8, which the images of Kubernetes alone almost fill.
 pub const AWS_BOOT_GIB: u64 = 40;
 
-/// The boot disk at Google Cloud, in GiB. The vendor's own default is the size of the image, often 10.
+/// The default boot disk at Google Cloud, in GiB. The vendor's own default is the size of the image, often 10.
 pub const GCP_BOOT_GIB: u64 = 50;
 
 /// Azure's tiers of disks: the most GiB of each, and the number in its name.

@@ -5,11 +5,10 @@ use crate::resource::{CreationOptions, ResourceSpec};
 use crate::topology::{Node, Topology};
 use quorate_manifest::manifest::Role;
 
-const GIB: u64 = 1 << 30;
-
 pub(super) fn machine(topology: &Topology, node: &Node) -> ResourceSpec {
     let pool = &topology.manifest.spec.node_pools[node.pool];
-    let disks = match node.provider_kind.adds_disks() {
+    let kind = node.provider_kind;
+    let disks = match kind.adds_disks() {
         true => pool.disks.as_slice(),
         false => &[],
     };
@@ -19,12 +18,13 @@ pub(super) fn machine(topology: &Topology, node: &Node) -> ResourceSpec {
         machine_type: pool.machine_type.clone().unwrap_or_default(),
         image: pool.image.clone().unwrap_or_default(),
         spot: pool.spot,
+        system_disk_gib: topology.manifest.spec.system_disk_gib(pool),
         roles: node.roles.clone(),
         existing: node.existing.clone(),
         creation: CreationOptions {
             further_types: pool.machine_types.clone(),
             zones: pool.zones.clone(),
-            disks_gib: disks.iter().map(|it| it.size.0.div_ceil(GIB)).collect(),
+            disks_gib: disks.iter().map(|it| kind.disk_gib(it.size)).collect(),
             longhorn: has_longhorn(topology) && node.has_role(Role::Worker) && !disks.is_empty(),
         },
     }
@@ -52,9 +52,11 @@ mod tests {
             "apiVersion": "quorate.dev/v1", "kind": "Cluster", "metadata": {"name": "shop"},
             "spec": {
                 "kubernetes": {"version": "1.35.2"},
-                "providers": [{"name": "a", "type": "aws"}, {"name": "h", "type": "hetzner"}],
+                "providers": [{"name": "a", "type": "aws"}, {"name": "h", "type": "hetzner"},
+                    {"name": "d", "type": "digitalocean"}],
                 "nodePools": [workers, at_aws("cp", "control-plane"),
-                    at("x", "h", "fsn1", "worker", ["cx33", "cpx32"])],
+                    at("x", "h", "fsn1", "worker", ["cx33", "cpx32"]),
+                    at("y", "d", "fra1", "worker", ["s-2vcpu-4gb", "s-4vcpu-8gb"])],
                 "storage": {"engine": "longhorn", "replicas": 1},
             },
         });
@@ -72,7 +74,8 @@ mod tests {
         };
         assert_eq!(disks("w"), (Some(47 << 30), vec![47, 1]));
         assert_eq!(disks("cp"), (None, vec![47, 1]));
-        assert_eq!(disks("x"), (None, vec![]));
+        assert_eq!(disks("x"), (Some(47 << 30), vec![47, 10]));
+        assert_eq!(disks("y"), (None, vec![]));
     }
 
     #[test]

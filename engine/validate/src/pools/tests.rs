@@ -55,7 +55,30 @@ pub(crate) fn cases() -> Vec<RuleCase> {
     let zones = case("zone-twice", "/spec/nodePools/1/zones", json!([zone]))
         .and_set("/spec/nodePools/1/zone", json!(zone));
     let all = sizes.into_iter().chain([zones]);
-    all.chain(role_cases()).collect()
+    all.chain(role_cases()).chain(system_disk_cases()).collect()
+}
+
+fn system_disk_cases() -> Vec<RuleCase> {
+    let [rack, hetzner, aws] = [3, 4, 5].map(|at| format!("/spec/nodePools/{at}/systemDisk"));
+    let fixed = |size: &str| case("system-disk-fixed", &hetzner, json!(size));
+    vec![
+        RuleCase::clean(&aws, json!("500Gi")),
+        RuleCase::clean(&hetzner, json!("160G")),
+        case("system-disk-too-small", &aws, json!("100")),
+        case("static-field-ignored", &rack, json!("100Gi")),
+        fixed("161G").with_error(),
+        fixed("100Gi")
+            .and_set("/spec/nodePools/4/machineTypes", json!(["cx33"]))
+            .with_error(),
+        fixed("100Gi")
+            .and_set("/spec/nodePools/4/machineType", json!("future-type"))
+            .and_set(
+                "/spec/nodePools/4/capacity",
+                json!({"cpu": "8", "memory": "16Gi"}),
+            )
+            .with("unknown-machine-type")
+            .with_warning(),
+    ]
 }
 
 fn role_cases() -> Vec<RuleCase> {

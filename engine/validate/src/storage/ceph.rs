@@ -28,8 +28,8 @@ fn disks(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
             Finding::warning("ceph-without-disks", &view.spec_path("storage"), message)
                 .why("Ceph uses empty disks only, never the boot disk of a machine")
                 .fix(
-                    "give worker nodes `disks` at AWS, Azure, Google Cloud or OpenStack, use \
-                     existing hosts with an empty disk each (type static), or use `engine: \
+                    "give worker nodes `disks` at AWS, Azure, Google Cloud, Hetzner or OpenStack, \
+                     use existing hosts with an empty disk each (type static), or use `engine: \
                      longhorn`, which needs no empty disk",
                 ),
         );
@@ -104,6 +104,7 @@ pub(crate) mod tests {
     fn ceph(one: RuleCase) -> RuleCase {
         let storage = json!({"engine": "rook-ceph", "replicas": 2, "spread": "provider"});
         one.and_set("/spec/storage", storage)
+            .and_set("/spec/nodePools/4/disks", json!([]))
     }
 
     /// Without the workers of htz.
@@ -124,8 +125,8 @@ pub(crate) mod tests {
         let (disks, monitors) = ("ceph-without-disks", "ceph-monitors-in-two-places");
         vec![
             ceph(case(disks, "/spec/nodePools/5/disks", json!([]))).with_warning(),
-            // Hetzner's machines do not get the `disks` of their pool.
-            case(disks, "/spec/storage/engine", json!("rook-ceph")),
+            case(disks, "/spec/storage/engine", json!("rook-ceph"))
+                .and_set("/spec/nodePools/4/disks", json!([])),
             two_workers(1).with_error(),
             two_workers(2).with_warning(),
             two_providers(case(monitors, SURVIVE, json!("provider"))).with_error(),

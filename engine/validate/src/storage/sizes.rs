@@ -11,8 +11,8 @@ use quorate_manifest::manifest::{
 use quorate_manifest::units::Bytes;
 use std::collections::BTreeMap;
 
-const FIX: &str = "give worker nodes larger `disks` (at AWS, Azure, Google Cloud and OpenStack), or a machine \
-     type with a larger disk";
+const FIX: &str = "give worker nodes larger `disks` (at AWS, Azure, Google Cloud, Hetzner and \
+     OpenStack), a larger `systemDisk`, or a machine type with a larger disk";
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let before = found.len();
@@ -116,7 +116,8 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::{Value, json};
 
-    // `orders` has two volumes. Workers: two in the rack, two at htz with 160 GB, one at aws with 200Gi.
+    // `orders` has two volumes. Workers: two in the rack, two at htz and one at aws with 200Gi.
+    // Without `disks`, those at htz have 160 GB.
     const SIZE: &str = "/spec/workloads/1/data/size";
     const PODS: &str = "/spec/workloads/1/replicas";
 
@@ -125,6 +126,7 @@ pub(crate) mod tests {
             "/spec/storage",
             json!({"engine": "rook-ceph", "replicas": 2}),
         )
+        .and_set("/spec/nodePools/4/disks", json!([]))
     }
 
     pub(crate) fn cases() -> Vec<RuleCase> {
@@ -132,7 +134,9 @@ pub(crate) mod tests {
         let only_the_rack =
             || case(one, SIZE, json!("201Gi")).and_set("/spec/nodePools/4/disks", json!([]));
         vec![
-            case(one, SIZE, json!("161G")).with_warning(),
+            case(one, SIZE, json!("161G"))
+                .and_set("/spec/nodePools/4/disks", json!([]))
+                .with_warning(),
             only_the_rack().with_error(),
             only_the_rack()
                 .and_set("/spec/resilience", json!({}))

@@ -33,19 +33,24 @@ pub fn pool_disks(kind: ProviderKind, pool: &NodePool, data: &PlanningData) -> V
     };
     let added = pool.disks.iter().map(|added| match kind.adds_disks() {
         // Adapters order whole GiB.
-        true => disk(false, added.size.0.div_ceil(1 << 30) as f64 * GIB),
+        true => disk(false, kind.disk_gib(added.size) as f64 * GIB),
         false => disk(false, added.size.0 as f64 / 1e9),
     });
-    let boot = boot_gb(kind, data).map(|gb| disk(true, gb));
+    let boot = boot_gb(kind, pool, data).map(|gb| disk(true, gb));
     boot.into_iter().chain(added).collect()
 }
 
 /// The size of a boot disk; none where the price of a machine includes it.
-fn boot_gb(kind: ProviderKind, data: &PlanningData) -> Option<f64> {
+fn boot_gb(kind: ProviderKind, pool: &NodePool, data: &PlanningData) -> Option<f64> {
     let apart = matches!(
         kind,
         ProviderKind::Aws | ProviderKind::Gcp | ProviderKind::Azure | ProviderKind::Oci
     );
+    // With `systemDisk`, an OpenStack server boots from a volume instead of its flavor's disk.
+    let is_volume = apart || matches!(kind, ProviderKind::Openstack | ProviderKind::Ovh);
+    if let Some(size) = pool.system_disk.filter(|_| is_volume) {
+        return Some(kind.disk_gib(size) as f64 * GIB);
+    }
     let size = apart.then(|| data.assumption(&format!("disk.boot.{}", word(&kind))))?;
     Some(size.value * if size.unit == "GiB" { GIB } else { 1.0 })
 }
@@ -125,5 +130,30 @@ impl MonthlyBill<'_> {
             steps: Vec::new(),
             rows: price.map(OtherPrice::used).into_iter().collect(),
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_manifest::units::Bytes;
+
+    #[test]
+    fn system_disk_is_billed_unless_the_machine_type_includes_it() {
+        let pool = NodePool {
+            machine_type: Some("Standard_D2s_v5".to_owned()),
+            system_disk: Some(Bytes(100 << 30)),
+            ..NodePool::default()
+        };
+        let data = PlanningData::built_in();
+        let billed = |kind| pool_disks(kind, &pool, &data);
+        let disk = |name: Option<&str>| PoolDisk {
+            boot: true,
+            gb: 100.0 * GIB,
+            disk_type: name.map(str::to_owned),
+        };
+        assert_eq!(billed(ProviderKind::Azure), [disk(Some("P10"))]);
+        assert_eq!(billed(ProviderKind::Ovh), [disk(None)]);
+        assert!(billed(ProviderKind::Hetzner).is_empty());
     }
 }

@@ -102,6 +102,7 @@ fn machine_at(provider: &str, nth: u32) -> Arc<Resource> {
             machine_type: "small".into(),
             image: "debian".into(),
             spot: false,
+            system_disk_gib: None,
             roles: vec![Role::ControlPlane],
             existing: None,
             creation: Default::default(),

@@ -159,9 +159,10 @@ fn disks(image: &Image, order: &MachineOrder<'_>) -> Result<Vec<(String, u64)>, 
         let detail = format!("{id}: a machine at AWS can have at most {most} `disks`");
         return Err(ApiError::new(ErrorClass::Invalid, detail));
     }
+    let gib = order.system_disk_gib.unwrap_or(AWS_BOOT_GIB);
     // No disk may be smaller than its image.
     let root = image.root_device_name.clone();
-    let root = root.map(|device| (device, image.root_gib().max(AWS_BOOT_GIB)));
+    let root = root.map(|device| (device, image.root_gib().max(gib)));
     let further = names.into_iter().zip(order.disks_gib.iter().copied());
     Ok(root.into_iter().chain(further).collect())
 }

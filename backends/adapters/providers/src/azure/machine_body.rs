@@ -90,6 +90,9 @@ fn storage(order: &MachineOrder<'_>, image: &Value) -> Value {
             "managedDisk": {"storageAccountType": class}})
     };
     let mut profile = json!({"imageReference": image, "osDisk": disk("FromImage")});
+    if let Some(gib) = order.system_disk_gib {
+        profile["osDisk"]["diskSizeGB"] = json!(gib);
+    }
     let further = order.disks_gib.iter().enumerate().map(|(lun, gib)| {
         let mut disk = disk("Empty");
         (disk["lun"], disk["diskSizeGB"]) = (json!(lun), json!(gib));

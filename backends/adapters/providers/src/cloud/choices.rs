@@ -133,6 +133,7 @@ mod tests {
                 machine_type: "small".to_owned(),
                 image: "debian".to_owned(),
                 spot: false,
+                system_disk_gib: None,
                 roles: Vec::new(),
                 existing: None,
                 creation,

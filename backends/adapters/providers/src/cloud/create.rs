@@ -23,7 +23,9 @@ impl<V: VendorApi> CloudAdapter<V> {
         // A name may be unique only within a zone.
         let creation = resource.spec.creation();
         let has_zones = creation.is_some_and(|it| !it.zones.is_empty());
-        if (!V::UNIQUE_NAMES || has_zones)
+        // The vendor may refuse a repetition for its attached disks, before it checks the name.
+        let has_disks = V::SEPARATE_DISKS && creation.is_some_and(|it| !it.disks_gib.is_empty());
+        if (!V::UNIQUE_NAMES || has_zones || has_disks)
             && let Some(response) = self.existing(call, kind).await?
         {
             return Ok(response);
@@ -48,7 +50,13 @@ impl<V: VendorApi> CloudAdapter<V> {
                 self.put_role_firewalls(call, resource).await?;
                 self.create_once(call, kind, &body).await
             }
-            ResourceSpec::Machine { .. } => self.create_machine(call, wanted).await,
+            ResourceSpec::Machine { .. } => {
+                let outcome = self.create_machine(call, wanted).await;
+                if has_disks && outcome.as_ref().is_err_and(ends_creation) {
+                    V::delete_disks(self, &call.target, Some(call.key)).await?;
+                }
+                outcome
+            }
             other => panic!("a cloud cannot create a {}", other.kind()),
         }
     }
@@ -143,6 +151,7 @@ impl<V: VendorApi> CloudAdapter<V> {
             region,
             image,
             spot,
+            system_disk_gib,
             roles,
             existing,
             creation,
@@ -190,6 +199,7 @@ impl<V: VendorApi> CloudAdapter<V> {
             machine_type,
             image,
             spot: *spot,
+            system_disk_gib: *system_disk_gib,
             disks_gib: &creation.disks_gib,
             network: in_network,
             firewall: behind,

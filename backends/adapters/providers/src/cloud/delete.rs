@@ -8,6 +8,9 @@ use quorate_vendor_http::http::unless_missing;
 
 impl<V: VendorApi> CloudAdapter<V> {
     pub(super) async fn delete(&self, kind: Kind, id: &ResourceId) -> CallResult {
+        if kind == Kind::Machine {
+            return self.delete_machine(id).await;
+        }
         let of = collection_of::<V>(kind);
         let found = self.find(kind, id).await?;
         let extras = match kind {
@@ -17,7 +20,6 @@ impl<V: VendorApi> CloudAdapter<V> {
         // The extras of a deleted network may still be in use.
         let rest = extras.first().map(|(_, extra)| extra);
         if let Some(object) = found.as_ref().or(rest)
-            && kind != Kind::Machine
             && V::in_use(self, &of, object).await?
         {
             let detail = format!("{id} still has {}", V::MACHINES.many);
@@ -32,13 +34,21 @@ impl<V: VendorApi> CloudAdapter<V> {
         let Some(object) = found else {
             return Ok(Reply::Done);
         };
-        if kind == Kind::Machine && V::machine(&object).is_ok_and(|machine| machine.deleting) {
-            return Ok(Reply::Done);
-        }
         match kind {
             Kind::Firewall => self.remove_firewall(&object).await?,
             _ => self.remove(&of, &object).await?,
         }
+        Ok(Reply::Done)
+    }
+
+    /// The disks come last, so a machine that the vendor refuses to delete keeps its data.
+    async fn delete_machine(&self, id: &ResourceId) -> CallResult {
+        if let Some(object) = self.find(Kind::Machine, id).await?
+            && !V::machine(&object).is_ok_and(|machine| machine.deleting)
+        {
+            self.remove(&V::MACHINES, &object).await?;
+        }
+        V::delete_disks(self, id, None).await?;
         Ok(Reply::Done)
     }
 

@@ -114,6 +114,7 @@ mod tests {
                 machine_type: "Standard_D2s_v5".to_owned(),
                 image: "debian".to_owned(),
                 spot: false,
+                system_disk_gib: None,
                 roles: Vec::new(),
                 existing: None,
                 creation: Default::default(),

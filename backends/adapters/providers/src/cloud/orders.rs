@@ -35,6 +35,8 @@ pub struct MachineOrder<'a> {
     pub image: &'a str,
     /// The vendor may take it back at any time.
     pub spot: bool,
+    /// The size of its boot disk in GiB, if that is not the default.
+    pub system_disk_gib: Option<u64>,
     /// The sizes of its additional disks, in GiB. They are deleted with it.
     pub disks_gib: &'a [u64],
     /// Its private network.

@@ -29,7 +29,7 @@ impl<V: VendorApi> CloudAdapter<V> {
     }
 
     /// `DELETE /servers/1`.
-    pub(super) async fn delete_by_id(
+    pub(crate) async fn delete_by_id(
         &self,
         of: &ApiCollection,
         object: &CloudObject,

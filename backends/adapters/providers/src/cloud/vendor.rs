@@ -15,7 +15,7 @@ use super::{
 use ipnet::Ipv4Net;
 use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance};
 use quorate_manifest::manifest::Role;
-use quorate_model::call::ApiError;
+use quorate_model::call::{ApiError, IdempotencyKey};
 use quorate_model::resource::{Resource, ResourceId};
 use quorate_vendor_http::http::{
     ApiClient, ApiDialect, ApiRefusal, ApiRequestLimit, ApiTimeouts, FieldError, HttpRequest,
@@ -53,6 +53,10 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
 
     /// There are spot machines.
     const SPOT: bool = false;
+
+    /// Additional disks are objects of their own, which the vendor does not delete with their machine.
+    /// [`Self::machine_body`] creates them, and [`Self::delete_disks`] deletes them.
+    const SEPARATE_DISKS: bool = false;
 
     /// The ports of single roles are in firewalls of their own. If not, those of the region have them:
     /// `firewall_body` and `firewall_changes` find them in the spec, and [`Self::role_rules`] shows
@@ -133,6 +137,16 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
         object: &CloudObject,
     ) -> impl Future<Output = Result<Value, ApiError>> + Send {
         cloud.delete_by_id(of, object)
+    }
+
+    /// Deletes the [`Self::SEPARATE_DISKS`] of a machine that is gone or being deleted. With a `creation`,
+    /// it deletes only the disks that this call created.
+    fn delete_disks(
+        _cloud: &CloudAdapter<Self>,
+        _machine: &ResourceId,
+        _creation: Option<IdempotencyKey>,
+    ) -> impl Future<Output = Result<(), ApiError>> + Send {
+        std::future::ready(Ok(()))
     }
 
     /// The machine types on offer, at least in the regions of these `machines`. The regions exist. Where

@@ -117,9 +117,9 @@ pub(super) fn has_gpus(machine_type: &str) -> bool {
 }
 
 /// What the disks of a machine take of the quota for flash. The newer kind has a quota of its own.
-pub(super) fn ssd_gb(machine_type: &str, further_gib: &[u64]) -> u64 {
+pub(super) fn ssd_gb(machine_type: &str, boot_gib: Option<u64>, further_gib: &[u64]) -> u64 {
     match gcp_disk_type(machine_type) {
-        "pd-balanced" => GCP_BOOT_GIB + further_gib.iter().sum::<u64>(),
+        "pd-balanced" => boot_gib.unwrap_or(GCP_BOOT_GIB) + further_gib.iter().sum::<u64>(),
         _ => 0,
     }
 }
@@ -131,7 +131,7 @@ fn disks(order: &MachineOrder<'_>, zone: &str) -> Vec<Value> {
         gcp_disk_type(order.machine_type)
     );
     let disk = |size: &str| json!({"autoDelete": true, "initializeParams": {"diskSizeGb": size, "diskType": kind}});
-    let mut boot = disk(&GCP_BOOT_GIB.to_string());
+    let mut boot = disk(&order.system_disk_gib.unwrap_or(GCP_BOOT_GIB).to_string());
     boot["boot"] = json!(true);
     boot["initializeParams"]["sourceImage"] = json!(image_path(order.image));
     let further = order.disks_gib.iter().map(|gib| disk(&gib.to_string()));

@@ -81,6 +81,7 @@ fn problems_in(
         let ResourceSpec::Machine {
             machine_type,
             spot,
+            system_disk_gib,
             creation,
             ..
         } = machine
@@ -92,7 +93,7 @@ fn problems_in(
         };
         need("INSTANCES", "instances", 1);
         need("IN_USE_ADDRESSES", "public addresses", 1);
-        let disks = ssd_gb(machine_type, &creation.disks_gib);
+        let disks = ssd_gb(machine_type, *system_disk_gib, &creation.disks_gib);
         need("SSD_TOTAL_GB", "GB of disks", disks);
         // At least one each.
         need("GPUS_ALL_REGIONS", "GPUs", has_gpus(machine_type).into());
@@ -141,6 +142,7 @@ mod tests {
             machine_type: machine_type.to_owned(),
             image: "debian".to_owned(),
             spot,
+            system_disk_gib: None,
             roles: Vec::new(),
             existing: None,
             creation: Default::default(),

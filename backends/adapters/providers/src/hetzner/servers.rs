@@ -1,9 +1,10 @@
 //! Servers: their request, their state, and the labels that put them behind firewalls.
 
 use super::responses::{Named, Server};
-use super::{GROUPS, HetznerAdapter, HetznerApi, action};
+use super::{GROUPS, HetznerAdapter, HetznerApi, action, volumes};
 use crate::cloud::{
-    ApiChange, CloudObject, MachineOrder, MachineView, PowerOptions, PowerRequest, VendorApi,
+    ApiChange, CloudObject, MachineOrder, MachineView, ObjectFilter, PowerOptions, PowerRequest,
+    VendorApi,
 };
 use quorate_adapter_contract::labels;
 use quorate_model::call::{ApiError, MachineState};
@@ -42,6 +43,20 @@ pub(super) fn view(server: &CloudObject) -> Result<MachineView, FieldError> {
     })
 }
 
+/// Returns whether the cluster may have a server in the region of a network.
+pub(super) async fn any_in(cloud: &HetznerAdapter, network: &ResourceId) -> Result<bool, ApiError> {
+    for server in cloud
+        .search(&HetznerApi::MACHINES, ObjectFilter::Ours)
+        .await?
+    {
+        let region = view(&server)?.region;
+        if region.is_none_or(|it| labels::network_id(cloud.owner(), &it) == *network) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 fn state(status: &str, locked: bool, attached: bool) -> MachineState {
     match status {
         // The last actions of the creation lock the server; they attach it to the network.
@@ -78,7 +93,7 @@ pub(super) async fn body(
     let group = cloud.ensure_extra(&GROUPS, &group, &body).await?;
     let number = |object: &CloudObject| object.read().map(|it: Identified<u64>| it.id);
     let keys = order.keys.iter().map(|key| &key.name);
-    Ok(json!({
+    let mut server = json!({
         "name": order.machine.name,
         "labels": order.machine.labels,
         "server_type": order.machine_type,
@@ -93,7 +108,12 @@ pub(super) async fn body(
         "start_after_create": true,
         // The mesh and the cluster use IPv4.
         "public_net": {"enable_ipv4": true, "enable_ipv6": false},
-    }))
+    });
+    if !order.disks_gib.is_empty() {
+        server["volumes"] = json!(volumes::ensure(cloud, order).await?);
+        server["automount"] = json!(false);
+    }
+    Ok(server)
 }
 
 /// The labels that a server needs for the firewall of a role: a selector applies that.

@@ -5,6 +5,7 @@ mod lifecycle;
 mod observation;
 mod openapi;
 mod refusals;
+mod volume_ownership;
 
 use super::*;
 use quorate_adapter_contract::labels::HOST_KEY;
@@ -111,6 +112,11 @@ impl ProjectStore {
             let net = json!({"network": body["networks"][0], "ip": "10.0.0.2"});
             thing["private_net"] = json!([net]);
         }
+        if many == "volumes" {
+            thing["status"] = json!("available");
+            thing["server"] = Value::Null;
+            thing["protection"] = json!({"delete": false});
+        }
         if many == "networks" {
             thing["servers"] = json!([]);
         }
@@ -159,6 +165,7 @@ impl ProjectStore {
             "firewalls",
             "ssh_keys",
             "placement_groups",
+            "volumes",
         ];
         made.iter().map(|many| self.of(many).len()).sum()
     }
@@ -286,6 +293,14 @@ pub(super) fn machine(number: u32) -> Arc<Resource> {
     machine_of(number, "fsn1", "cx23", "debian-12")
 }
 
+pub(super) fn machine_with_disk(number: u32) -> Arc<Resource> {
+    let mut machine = Resource::clone(&machine(number));
+    if let ResourceSpec::Machine { creation, .. } = &mut machine.spec {
+        creation.disks_gib = vec![50];
+    }
+    Arc::new(machine)
+}
+
 pub(super) fn machine_of(number: u32, region: &str, kind: &str, image: &str) -> Arc<Resource> {
     let spec = ResourceSpec::Machine {
         region: region.to_owned(),
@@ -293,6 +308,7 @@ pub(super) fn machine_of(number: u32, region: &str, kind: &str, image: &str) -> 
         machine_type: kind.to_owned(),
         image: image.to_owned(),
         spot: false,
+        system_disk_gib: None,
         roles: Vec::new(),
         existing: None,
         creation: Default::default(),

@@ -192,6 +192,7 @@ impl LibvirtAdapter {
                 let target = self.target()?;
                 let pool = self.pool(session).await?;
                 let image = volumes::image(session, &pool, wanted.image, &target.place).await?;
+                let image = image.grown_to(wanted.system_disk_gib);
                 let content = CloudInitSeed {
                     instance: uuid_text(uuid(&instance.owner, id)),
                     hostname: labels::object_name(id),

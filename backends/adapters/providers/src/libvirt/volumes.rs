@@ -12,8 +12,8 @@ use quorate_model::resource::ResourceId;
 use std::fs::File;
 use std::io::Read as _;
 
-/// The minimum size of a disk. It uses only the space that is written.
-const DISK_BYTES_MIN: u64 = 20 << 30;
+/// The default size of a disk. It uses only the space that is written.
+const DEFAULT_DISK_GIB: u64 = 20;
 
 const DISK_SUFFIX: &str = ".qcow2";
 const SEED_SUFFIX: &str = "-seed.img";
@@ -41,6 +41,14 @@ pub(super) struct VolumeImage {
     format: String,
     /// The size of its disk in bytes.
     size: u64,
+}
+
+impl VolumeImage {
+    /// Returns the image with the size of a machine's disk, which is never smaller than its own.
+    pub(super) fn grown_to(mut self, gib: Option<u64>) -> Self {
+        self.size = self.size.max(gib.unwrap_or(DEFAULT_DISK_GIB) << 30);
+        self
+    }
 }
 
 /// An image is a volume of the pool by its name, a volume of any pool by its path, or a file on
@@ -112,7 +120,7 @@ fn disk_document(name: &str, image: &VolumeImage) -> String {
             element("name").with_text(name),
             element("capacity")
                 .with_attribute("unit", "bytes")
-                .with_text(image.size.max(DISK_BYTES_MIN)),
+                .with_text(image.size),
             element("allocation").with_text(0),
             element("target").with_children([format("qcow2")]),
             element("backingStore").with_children([
@@ -226,16 +234,18 @@ mod tests {
         let (a, b) = (of_file(&path("a")).unwrap(), of_file(&path("b")).unwrap());
         assert_eq!((a.format.as_str(), a.size), ("qcow2", 30 << 30));
         assert_eq!((b.format.as_str(), b.size), ("raw", 512));
-        let capacity = |image: &VolumeImage| {
-            let document = XmlElement::parse(&disk_document("d", image)).unwrap();
+        let capacity = |image: &VolumeImage, gib| {
+            let image = image.clone().grown_to(gib);
+            let document = XmlElement::parse(&disk_document("d", &image)).unwrap();
             document.at("capacity").unwrap().text.clone()
         };
         assert_eq!(
-            capacity(&a),
+            capacity(&a, None),
             (30_u64 << 30).to_string(),
             "a disk is never smaller than its image"
         );
-        assert_eq!(capacity(&b), DISK_BYTES_MIN.to_string());
+        assert_eq!(capacity(&b, None), (20_u64 << 30).to_string());
+        assert_eq!(capacity(&a, Some(100)), (100_u64 << 30).to_string());
         assert!(of_file(&path("none")).is_err());
     }
 }

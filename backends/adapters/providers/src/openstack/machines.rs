@@ -149,15 +149,18 @@ pub(super) async fn body(
     let mut server = json!({
         "name": order.machine.name,
         "flavorRef": flavor.id,
-        "imageRef": image.id,
         "metadata": metadata(&label_map),
         "user_data": STANDARD.encode(order.user_data.reveal()),
     });
     if order.zone != order.region {
         server["availability_zone"] = json!(order.zone);
     }
-    if !order.disks_gib.is_empty() {
-        server["block_device_mapping_v2"] = disks(&image.id, order.disks_gib);
+    // A server that boots from a volume has no image of its own.
+    if order.system_disk_gib.is_none() {
+        server["imageRef"] = json!(image.id);
+    }
+    if order.system_disk_gib.is_some() || !order.disks_gib.is_empty() {
+        server["block_device_mapping_v2"] = disks(&image.id, order);
     }
     let key = cloud.vendor().ssh_key.as_ref();
     let key_name = key.map(|key| key_pair_name(cloud.owner(), order.region, hash_name(key)));
@@ -178,11 +181,16 @@ pub(super) async fn body(
     }))
 }
 
-/// The flavor's own disk with the image, and empty volumes, which Nova creates and deletes in Cinder.
-fn disks(image: &str, sizes_gib: &[u64]) -> Value {
-    let root = json!({"source_type": "image", "uuid": image, "destination_type": "local",
+/// The image on the flavor's own disk or on a volume, and empty volumes. Nova creates and deletes
+/// the volumes in Cinder.
+fn disks(image: &str, order: &MachineOrder<'_>) -> Value {
+    let mut root = json!({"source_type": "image", "uuid": image, "destination_type": "local",
         "boot_index": 0, "delete_on_termination": true});
-    let further = sizes_gib.iter().map(|gib| {
+    if let Some(gib) = order.system_disk_gib {
+        root["destination_type"] = json!("volume");
+        root["volume_size"] = json!(gib);
+    }
+    let further = order.disks_gib.iter().map(|gib| {
         json!({"source_type": "blank", "destination_type": "volume", "volume_size": gib,
             "boot_index": -1, "delete_on_termination": true})
     });

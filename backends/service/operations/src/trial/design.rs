@@ -76,6 +76,7 @@ fn smallest_pool(of: &Manifest, provider: &Provider) -> Option<NodePool> {
         machine_type: pool.machine_type.clone(),
         machine_types: pool.machine_types.clone(),
         image: pool.image.clone(),
+        system_disk: pool.system_disk,
         count: Some(1),
         ..NodePool::default()
     })

@@ -57,6 +57,8 @@ impl FakeAws {
         instance.set_state("pending");
         instance.tags = tags;
         instance.disks_gib = additional_disks(form);
+        let root = form.get("BlockDeviceMapping.1.Ebs.VolumeSize");
+        instance.system_disk_gib = root.and_then(|size| size.parse().ok());
         instance.user_data = form.get("UserData").map(str::to_owned);
         instance.body["launchTime"] = json!(self.account.calendar.timestamp(context.now));
         instance.next = Some((

@@ -47,6 +47,7 @@ pub(super) struct Ec2Object {
     pub(super) user_data: Option<String>,
     /// The additional volumes of an instance that are deleted with it.
     pub(super) disks_gib: Vec<u64>,
+    pub(super) system_disk_gib: Option<u64>,
     /// The address that an instance has while it runs.
     public: Option<Ipv4Addr>,
 }
@@ -63,6 +64,7 @@ impl Ec2Object {
             next: None,
             user_data: None,
             disks_gib: Vec::new(),
+            system_disk_gib: None,
             public: None,
         }
     }
@@ -315,13 +317,15 @@ impl Ec2Store {
         let machines = instances.map(|it| {
             let vpc = it.body["vpcId"].as_str().unwrap_or_default();
             let range = self.objects.get(vpc).map(|vpc| &vpc.body["cidrBlock"]);
-            SimulatedMachine::behind_nat(
+            let mut machine = SimulatedMachine::behind_nat(
                 thing(it),
                 &json!(it.public),
                 vpc,
                 range.unwrap_or(&Value::Null),
                 it.disks_gib.clone(),
-            )
+            );
+            machine.system_disk_gib = it.system_disk_gib;
+            machine
         });
         machines.collect()
     }

@@ -254,16 +254,19 @@ impl ArmStore {
             let subnets = &self.objects.get(network)?.body["properties"]["subnets"];
             let mut subnets = subnets.as_array()?.iter();
             let found = subnets.find(|it| key(&it["id"]) == subnet)?;
-            let disks = machine.body["properties"]["storageProfile"]["dataDisks"].as_array();
+            let storage = &machine.body["properties"]["storageProfile"];
+            let disks = storage["dataDisks"].as_array();
             let disks = disks.into_iter().flatten();
             let disks = disks.filter(|disk| disk["deleteOption"] == "Delete");
-            Some(SimulatedMachine::behind_nat(
+            let mut shown = SimulatedMachine::behind_nat(
                 self.thing(machine),
                 public.unwrap_or(&Value::Null),
                 subnet.as_str(),
                 &found["properties"]["addressPrefix"],
                 disks.filter_map(|it| it["diskSizeGB"].as_u64()).collect(),
-            ))
+            );
+            shown.system_disk_gib = storage["osDisk"]["diskSizeGB"].as_u64();
+            Some(shown)
         });
         machines.collect()
     }

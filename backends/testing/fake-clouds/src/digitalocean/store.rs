@@ -142,6 +142,7 @@ impl DigitalOceanStore {
             name: droplet.name.clone(),
             public: Some(droplet.public),
             nat: false,
+            system_disk_gib: None,
             disks_gib: Vec::new(),
             private: vec![PrivateAddress {
                 network: droplet.vpc.to_string(),

@@ -119,7 +119,11 @@ impl GoogleStore {
             let disks = disks.filter(|disk| disk["autoDelete"] == true);
             let sizes = disks.filter_map(|disk| disk["initializeParams"]["diskSizeGb"].as_str());
             let sizes = sizes.filter_map(|size| size.parse().ok()).collect();
-            SimulatedMachine::behind_nat(thing(it), public, &subnet, range, sizes)
+            let boot = it.body["disks"][0]["initializeParams"]["diskSizeGb"].as_str();
+            SimulatedMachine {
+                system_disk_gib: boot.and_then(|size| size.parse().ok()),
+                ..SimulatedMachine::behind_nat(thing(it), public, &subnet, range, sizes)
+            }
         });
         machines.collect()
     }

@@ -30,6 +30,7 @@ struct ServerOrder {
     group: Option<u64>,
     networks: Vec<u64>,
     firewalls: Vec<u64>,
+    volumes: Vec<u64>,
     has_keys: bool,
     user_data: Option<String>,
     starts: bool,
@@ -98,10 +99,8 @@ impl FakeHetzner {
         if ipv4.is_none() && ipv6.is_none() && networks.is_empty() {
             return fields.wrong("public_net", "no public or private network interfaces");
         }
-        if let Some(volume) = fields.list("volumes")?.first() {
-            return Err(HetznerRefusal::not_found("volume", volume));
-        }
         Ok(ServerOrder {
+            volumes: self.wanted_volumes(fields, location)?,
             labels: labels::read(fields)?.unwrap_or_default(),
             group: self.wanted_group(fields)?,
             firewalls: self.wanted_firewalls(fields)?,
@@ -218,6 +217,7 @@ impl FakeHetzner {
             location: order.location,
             group: order.group,
             nets,
+            volumes: order.volumes.clone(),
             ipv4,
             ipv6,
             rebuild_protected: false,

@@ -5,8 +5,9 @@ use super::{FakeHetzner, VendorContext};
 use crate::wire::VendorResponse;
 
 /// Kinds of objects: the plural in paths, and the singular.
-const KINDS: [(&str, &str); 9] = [
+const KINDS: [(&str, &str); 10] = [
     ("servers", "server"),
+    ("volumes", "volume"),
     ("networks", "network"),
     ("firewalls", "firewall"),
     ("ssh_keys", "ssh_key"),
@@ -76,6 +77,8 @@ impl FakeHetzner {
         match (method, plural) {
             ("GET", "servers") => self.list_servers(context),
             ("POST", "servers") => self.create_server(context),
+            ("GET", "volumes") => self.list_volumes(context),
+            ("POST", "volumes") => self.create_volume(context),
             ("GET", "networks") => self.list_networks(context),
             ("POST", "networks") => self.create_network(context),
             ("GET", "firewalls") => self.list_firewalls(context),
@@ -102,6 +105,8 @@ impl FakeHetzner {
             ("GET", "servers") => self.get_server(id),
             ("PUT", "servers") => self.update_server(context, id),
             ("DELETE", "servers") => self.delete_server(context, id),
+            ("GET", "volumes") => self.get_volume(id),
+            ("DELETE", "volumes") => self.delete_volume(context, id),
             ("GET", "networks") => self.get_network(id),
             ("PUT", "networks") => self.update_network(context, id),
             ("DELETE", "networks") => self.delete_network(context, id),

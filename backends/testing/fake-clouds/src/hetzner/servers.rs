@@ -294,7 +294,7 @@ impl FakeHetzner {
             "included_traffic": 20_u64 << 40,
             "protection": {"delete": server.base.protected, "rebuild": server.rebuild_protected},
             "labels": server.base.labels,
-            "volumes": [],
+            "volumes": server.volumes,
             "load_balancers": [],
             "primary_disk_size": server.kind.disk_gb,
             "placement_group": server.group.map(|group| self.show_group(group)),

@@ -129,6 +129,7 @@ pub(super) struct HetznerServer {
     pub(super) location: &'static HetznerLocation,
     pub(super) group: Option<u64>,
     pub(super) nets: Vec<HetznerAttachment>,
+    pub(super) volumes: Vec<u64>,
     /// Ids of primary IPs.
     pub(super) ipv4: Option<u64>,
     pub(super) ipv6: Option<u64>,
@@ -177,6 +178,12 @@ pub(super) struct HetznerKey {
     pub(super) fingerprint: String,
 }
 
+pub(super) struct HetznerVolume {
+    pub(super) base: HetznerObject,
+    pub(super) gib: u64,
+    pub(super) location: &'static HetznerLocation,
+}
+
 pub(super) struct PlacementGroup {
     pub(super) base: HetznerObject,
 }
@@ -204,6 +211,7 @@ pub(super) struct HetznerStore {
     /// How many public addresses were given so far, IPv6 and IPv4.
     pub(super) numbers: [u32; 2],
     pub(super) servers: BTreeMap<u64, HetznerServer>,
+    pub(super) volumes: BTreeMap<u64, HetznerVolume>,
     pub(super) networks: BTreeMap<u64, HetznerNetwork>,
     pub(super) firewalls: BTreeMap<u64, HetznerFirewall>,
     pub(super) keys: BTreeMap<u64, HetznerKey>,
@@ -236,7 +244,12 @@ impl HetznerStore {
                     HetznerAddress::V6(_) => None,
                 }),
             nat: false,
-            disks_gib: Vec::new(),
+            system_disk_gib: None,
+            disks_gib: server
+                .volumes
+                .iter()
+                .map(|id| self.volumes[id].gib)
+                .collect(),
             private: server.nets.iter().map(|net| self.private(net)).collect(),
             user_data: server.user_data.clone().unwrap_or_default(),
         });
@@ -275,6 +288,7 @@ impl HetznerStore {
                 .values()
                 .map(|it| thing("firewall", &it.base)),
         );
+        all.extend(self.volumes.values().map(|it| thing("volume", &it.base)));
         all.extend(self.keys.values().map(|it| thing("ssh_key", &it.base)));
         all.extend(
             self.groups

@@ -73,12 +73,30 @@ fn user_data(given: Option<&str>) -> OpenStackResult<Option<String>> {
     }
 }
 
-/// The sizes of the new volumes that go with a server.
+/// The sizes of the empty volumes that go with a server.
 fn volumes(mapping: &Value) -> Vec<u64> {
     let all = mapping.as_array().into_iter().flatten();
     let all =
         all.filter(|it| it["destination_type"] == "volume" && it["delete_on_termination"] == true);
+    let all = all.filter(|it| it["source_type"] == "blank");
     all.filter_map(|it| it["volume_size"].as_u64()).collect()
+}
+
+/// Checks the image of a new server, and returns the size of its boot volume, if it has one.
+fn boot_volume(given: &Value) -> OpenStackResult<Option<u64>> {
+    let mut all = given["block_device_mapping_v2"]
+        .as_array()
+        .into_iter()
+        .flatten();
+    let volume = all.find(|it| it["boot_index"] == 0 && it["destination_type"] == "volume");
+    let image = volume.map_or(&given["imageRef"], |it| &it["uuid"]);
+    if !image.as_str().is_some_and(has_image) {
+        return refused(400, "Invalid imageRef provided.");
+    }
+    match volume.map(|it| it["volume_size"].as_u64()) {
+        Some(None) => refused(400, "A volume from an image needs a size."),
+        size => Ok(size.flatten()),
+    }
 }
 
 impl FakeOpenStack {
@@ -151,14 +169,12 @@ impl FakeOpenStack {
         let Some(flavor) = FLAVORS.iter().find(|known| known.id == flavor) else {
             return refused(400, format!("Flavor {flavor} could not be found."));
         };
-        if flavor.disk_gb == 0 {
+        let system_disk_gib = boot_volume(given)?;
+        if flavor.disk_gb == 0 && system_disk_gib.is_none() {
             return refused(
                 403,
                 "Only volume-backed servers are allowed for flavors with zero disk.",
             );
-        }
-        if !text("imageRef").is_some_and(has_image) {
-            return refused(400, "Invalid imageRef provided.");
         }
         if text("key_name").is_some_and(|name| !self.has_key_pair(name)) {
             return refused(400, "Invalid key_name provided.");
@@ -184,6 +200,7 @@ impl FakeOpenStack {
             user_data: user_data(text("user_data"))?,
             key_name: given["key_name"].clone(),
             zone: json!(zone),
+            system_disk_gib,
             disks_gib: volumes(&given["block_device_mapping_v2"]),
             ports: self.interfaces(&given["networks"])?,
             own_ports: Vec::new(),

@@ -32,6 +32,8 @@ pub(super) struct OpenStackServer {
     pub(super) key_name: Value,
     pub(super) zone: Value,
     pub(super) disks_gib: Vec<u64>,
+    /// The size of its boot volume, if it has one.
+    pub(super) system_disk_gib: Option<u64>,
     /// The UUIDs of its ports.
     pub(super) ports: Vec<Value>,
     /// Those that Nova has created, and deletes with the server.

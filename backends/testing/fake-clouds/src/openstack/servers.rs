@@ -254,7 +254,7 @@ impl FakeOpenStack {
                 "swap": 0,
                 "extra_specs": {},
             },
-            "image": {"id": server.image, "links": []},
+            "image": server.system_disk_gib.map_or(json!({"id": server.image, "links": []}), |_| json!("")),
             "metadata": server.metadata,
             "key_name": server.key_name,
             "addresses": self.addresses(server),

@@ -119,6 +119,7 @@ impl OpenStackStore {
             public: None,
             nat: true,
             private: Vec::new(),
+            system_disk_gib: server.system_disk_gib,
             disks_gib: server.disks_gib.clone(),
             user_data: server.user_data.clone().unwrap_or_default(),
         };

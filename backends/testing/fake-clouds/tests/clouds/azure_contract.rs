@@ -105,6 +105,7 @@ fn wanted(pools: &[&str]) -> [Arc<Resource>; 3] {
         machine_type: "Standard_D2s_v5".to_owned(),
         image: "Debian:debian-12:12-gen2:latest".to_owned(),
         spot: true,
+        system_disk_gib: Some(100),
         roles: vec![Role::ControlPlane],
         existing: None,
         creation: CreationOptions {

@@ -48,6 +48,7 @@ fn wanted(public_ports: &[u16]) -> [Arc<Resource>; 3] {
         machine_type: "s-2vcpu-4gb".to_owned(),
         image: "debian-12-x64".to_owned(),
         spot: false,
+        system_disk_gib: None,
         roles: Vec::new(),
         existing: None,
         creation: Default::default(),

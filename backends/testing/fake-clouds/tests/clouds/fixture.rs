@@ -149,6 +149,7 @@ impl<V: cloud::VendorApi> VendorFixture<V> {
             machine_type: machine_type.to_owned(),
             image: image.to_owned(),
             spot: false,
+            system_disk_gib: None,
             roles: Vec::new(),
             existing: None,
             creation: Default::default(),

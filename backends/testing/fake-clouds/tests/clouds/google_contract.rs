@@ -66,6 +66,7 @@ fn wanted(public_ports: &[u16], balancers: &[u16]) -> [Arc<Resource>; 3] {
             machine_type: "e2-standard-2".to_owned(),
             image: "ubuntu-2404-lts-amd64".to_owned(),
             spot: true,
+            system_disk_gib: Some(100),
             roles: vec![Role::ControlPlane],
             existing: None,
             creation: CreationOptions {

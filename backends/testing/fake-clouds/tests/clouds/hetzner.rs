@@ -4,8 +4,8 @@ use crate::fixture::{self, VendorFixture, call};
 use quorate_adapter_contract::ProviderAdapter;
 use quorate_fake_clouds::CloudVendor;
 use quorate_manifest::time::Span;
-use quorate_model::call::{MachineState, Reply, Verb};
-use quorate_model::resource::Kind;
+use quorate_model::call::{ErrorClass, MachineState, Reply, Verb};
+use quorate_model::resource::{CreationOptions, Kind};
 use quorate_providers::hetzner::HetznerApi;
 use std::marker::PhantomData;
 use std::sync::Arc;
@@ -29,6 +29,43 @@ fixture::conformance!(FIXTURE);
 #[tokio::test]
 async fn a_sold_out_type_gives_way() {
     FIXTURE.a_sold_out_type_gives_way_to("cx33").await;
+}
+
+#[tokio::test]
+async fn volumes_are_created_once_and_deleted_with_their_server_although_replies_are_lost() {
+    let (cloud, _) = FIXTURE.with_network().await;
+    let machine = FIXTURE.machine_with(CreationOptions {
+        disks_gib: vec![200, 10, 10],
+        ..CreationOptions::default()
+    });
+    let lost = [
+        ("POST", "/volumes"),
+        ("POST", "/servers"),
+        ("DELETE", "/volumes/*"),
+    ];
+    let lost = lost.map(|(method, path)| {
+        let mut fault = fixture::fault(VendorFaultVerb::LostReply);
+        fault.requests.method = Some(method.to_owned());
+        fault.requests.path = Some(path.to_owned());
+        (fault.times, fault.done) = (Some(1), Some(true));
+        cloud.begin(fault)
+    });
+    for (verb, expected) in [(Verb::Create, &[200, 10, 10][..]), (Verb::Delete, &[])] {
+        let (call, mut attempts) = (call(verb, &machine), 0);
+        // Each attempt has a new adapter, as after a crash.
+        while let Err(error) = FIXTURE.adapter(&cloud, 1).call(&call).await {
+            attempts += 1;
+            let passes = matches!(error.class, ErrorClass::Busy | ErrorClass::Unknown);
+            assert!(passes && attempts < 6, "{error}");
+            cloud.skip(Span::from_secs(600));
+        }
+        cloud.skip(Span::from_secs(600));
+        let attached = cloud.machines().into_iter().flat_map(|it| it.disks_gib);
+        assert_eq!(attached.collect::<Vec<u64>>(), expected);
+        let volumes = cloud.things().into_iter().filter(|it| it.kind == "volume");
+        assert_eq!(volumes.count(), expected.len());
+    }
+    assert_eq!(lost.map(|fault| cloud.hits(fault)), [1, 1, 1]);
 }
 
 /// Twelve machines at once find or create the same key and placement groups.

@@ -82,6 +82,7 @@ fn wanted() -> [Resource; 3] {
         machine_type: "m1.small".to_owned(),
         image: "debian-12".to_owned(),
         spot: false,
+        system_disk_gib: None,
         roles: Vec::new(),
         existing: None,
         creation: Default::default(),

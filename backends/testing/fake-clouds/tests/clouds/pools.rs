@@ -23,7 +23,7 @@ fn sell_out(cloud: &FakeCloud, machine_type: Option<&str>, zone: Option<&str>) -
 
 impl<V: VendorApi> VendorFixture<V> {
     /// The machine `shop/w/1` with these options.
-    fn machine_with(&self, options: CreationOptions) -> Arc<Resource> {
+    pub(crate) fn machine_with(&self, options: CreationOptions) -> Arc<Resource> {
         let mut machine = Resource::clone(&self.machine("shop/w/1"));
         let ResourceSpec::Machine { creation, .. } = &mut machine.spec else {
             unreachable!("a machine");
@@ -33,7 +33,7 @@ impl<V: VendorApi> VendorFixture<V> {
     }
 
     /// A cloud with a network and a firewall, and its adapter.
-    async fn with_network(&self) -> (FakeCloud, CloudAdapter<V>) {
+    pub(crate) async fn with_network(&self) -> (FakeCloud, CloudAdapter<V>) {
         let cloud = fixture::cloud(self.fast(40)).await;
         let ours = self.adapter(&cloud, 1);
         for wanted in [self.network(), self.firewall(&[])] {
@@ -117,11 +117,20 @@ impl<V: VendorApi> VendorFixture<V> {
             ..CreationOptions::default()
         };
         let (cloud, ours) = self.with_network().await;
-        for machine in [self.machine_with(options), self.machine("shop/x/1")] {
+        let mut large = Resource::clone(&self.machine_with(options));
+        if let ResourceSpec::Machine {
+            system_disk_gib, ..
+        } = &mut large.spec
+        {
+            *system_disk_gib = Some(120);
+        }
+        for machine in [Arc::new(large), self.machine("shop/x/1")] {
             ours.call(&call(Verb::Create, &machine)).await.unwrap();
         }
         let mut machines = cloud.machines();
         machines.sort_by(|one, other| one.name.cmp(&other.name));
+        assert_eq!(machines[0].system_disk_gib, Some(120));
+        assert_ne!(machines[1].system_disk_gib, Some(120));
         let made = machines.into_iter().map(|machine| {
             let mounts = machine.user_data.contains("\"214748364800\"");
             (machine.disks_gib, mounts)

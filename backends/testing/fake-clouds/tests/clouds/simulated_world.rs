@@ -162,6 +162,7 @@ fn machine() -> ResourceSpec {
         machine_type: "small".to_owned(),
         image: "linux".to_owned(),
         spot: false,
+        system_disk_gib: None,
         roles: Vec::new(),
         existing: None,
         creation: Default::default(),

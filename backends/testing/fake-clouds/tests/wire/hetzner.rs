@@ -107,6 +107,17 @@ impl HetznerWalk {
         }
     }
 
+    async fn check_volumes(&mut self) {
+        let volume = json!({"name": "v", "size": 10, "location": "fsn1"});
+        let made = self.send("POST", "/volumes", volume.clone(), 201).await;
+        self.send("POST", "/volumes", volume, 409).await;
+        let own = format!("/volumes/{}", made["volume"]["id"]);
+        self.finish_actions();
+        self.send("GET", "/volumes", Value::Null, 200).await;
+        self.send("GET", &own, Value::Null, 200).await;
+        self.send("DELETE", &own, Value::Null, 204).await;
+    }
+
     async fn check_servers(&mut self, on: &ServerDependencies) -> String {
         let server = json!({
             "name": "s", "server_type": "cx23", "image": "debian-12", "location": "fsn1",
@@ -205,6 +216,7 @@ async fn hetzner_answers_match_the_openapi_document() {
     let cloud = serve(listener, settings).await.expect("it is on loopback");
     let mut walk = HetznerWalk { cloud, contract };
     walk.check_offers().await;
+    walk.check_volumes().await;
     let on = walk.dependencies().await;
     let server = walk.check_servers(&on).await;
     let network = format!("/networks/{}", on.network);

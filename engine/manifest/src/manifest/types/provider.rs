@@ -156,7 +156,7 @@ impl ProviderKind {
     pub fn adds_disks(self) -> bool {
         matches!(
             self,
-            Self::Aws | Self::Gcp | Self::Azure | Self::Openstack | Self::Ovh
+            Self::Aws | Self::Gcp | Self::Azure | Self::Hetzner | Self::Openstack | Self::Ovh
         )
     }
 

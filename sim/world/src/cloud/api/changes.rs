@@ -107,11 +107,19 @@ fn changes_in_place(is: &ResourceSpec, wanted: &ResourceSpec) -> bool {
     let place = ResourcePlace::of(is) == ResourcePlace::of(wanted);
     match (is, wanted) {
         (
-            ResourceSpec::Machine { image, spot, .. },
             ResourceSpec::Machine {
-                image: i, spot: s, ..
+                image,
+                spot,
+                system_disk_gib,
+                ..
             },
-        ) => place && image == i && spot == s,
+            ResourceSpec::Machine {
+                image: i,
+                spot: s,
+                system_disk_gib: d,
+                ..
+            },
+        ) => place && image == i && spot == s && system_disk_gib == d,
         (ResourceSpec::Network { cidr, .. }, ResourceSpec::Network { cidr: c, .. }) => {
             place && cidr == c
         }

@@ -130,6 +130,7 @@ impl SimWorld {
                     machine_type: String::new(),
                     image: String::new(),
                     spot: false,
+                    system_disk_gib: None,
                     roles: pool.roles.clone(),
                     existing: Some(static_host.address.clone()),
                     creation: Default::default(),

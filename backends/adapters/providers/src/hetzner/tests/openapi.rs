@@ -37,6 +37,10 @@ async fn all_requests() -> Vec<ReceivedRequest> {
     for verb in [Verb::Start, Verb::Restart] {
         assert_eq!(adapter.call(&call(verb, &wanted[2])).await, Ok(Reply::Done));
     }
+    for verb in [Verb::Create, Verb::Delete] {
+        let outcome = adapter.call(&call(verb, &machine_with_disk(2))).await;
+        outcome.unwrap();
+    }
     listed(&adapter).await;
     adapter.owners().await.unwrap();
     for resource in wanted.iter().rev() {
@@ -61,7 +65,7 @@ async fn hetzner_requests_match_the_openapi_document() {
         let path = request.path.replace(|c: char| c.is_ascii_digit(), "");
         shapes.insert(format!("{} {path}", request.method));
     }
-    assert!(shapes.len() >= 22, "{shapes:#?}");
+    assert!(shapes.len() >= 25, "{shapes:#?}");
 }
 
 #[tokio::test]

@@ -11,6 +11,7 @@ pub(in crate::libvirt) struct DesiredMachine<'a> {
     pub(in crate::libvirt) machine_type: &'a str,
     pub(in crate::libvirt) image: &'a str,
     pub(in crate::libvirt) size: MachineSize,
+    pub(in crate::libvirt) system_disk_gib: Option<u64>,
 }
 
 impl<'a> DesiredMachine<'a> {
@@ -20,6 +21,7 @@ impl<'a> DesiredMachine<'a> {
             machine_type,
             image,
             existing,
+            system_disk_gib,
             ..
         } = &resource.spec
         else {
@@ -43,6 +45,7 @@ impl<'a> DesiredMachine<'a> {
             machine_type,
             image,
             size,
+            system_disk_gib: *system_disk_gib,
         })
     }
 

@@ -54,6 +54,20 @@ fn updates_name_their_fields_with_old_and_new_values() {
 }
 
 #[test]
+fn another_system_disk_replaces_machines_as_another_image_does() {
+    let size = Some(quorate_manifest::units::Bytes(100 << 30));
+    // A control plane node and a worker node with volume replicas, both at AWS.
+    for pool in [1, 5] {
+        let (resized, _) = explained(|new| new.spec.node_pools[pool].system_disk = size);
+        let (replaced, _) = explained(|new| new.spec.node_pools[pool].image = Some("b".to_owned()));
+        assert!(!resized.steps.is_empty());
+        assert_eq!(titles(&resized), titles(&replaced));
+    }
+    let (at_hetzner, _) = explained(|new| new.spec.node_pools[4].system_disk = size);
+    assert!(at_hetzner.steps.is_empty());
+}
+
+#[test]
 fn overview_has_the_types_of_new_and_old_machines() {
     let (_, overview) =
         explained(|new| new.spec.node_pools[4].machine_type = Some("cx53".to_owned()));

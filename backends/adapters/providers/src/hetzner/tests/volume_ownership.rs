@@ -1,0 +1,81 @@
+//! Tests which volumes the adapter deletes, and which it leaves alone.
+
+use super::*;
+
+/// Returns a project whose only server, number 1, has a volume.
+async fn with_volume() -> (FakeProject, HetznerAdapter) {
+    let project = FakeProject::start().await;
+    let adapter = project.adapter(1);
+    for resource in [network("10.0.0.0/24"), firewall(&[]), machine_with_disk(1)] {
+        observed(adapter.call(&call(Verb::Create, &resource)).await);
+    }
+    (project, adapter)
+}
+
+#[tokio::test]
+async fn a_volume_is_deleted_only_after_its_own_server() {
+    let (project, adapter) = with_volume().await;
+    let [own, other] = [1, 2].map(|number| call(Verb::Delete, &machine(number)));
+    adapter.call(&other).await.unwrap();
+    project.adapter(2).call(&own).await.unwrap();
+    let path = project.with(|store| format!("DELETE /servers/{}", store.of("servers")[0]["id"]));
+    project.refuse(&path, 423, "protected");
+    assert_eq!(class(&adapter.call(&own).await), ErrorClass::Invalid);
+    assert_eq!(project.holds("volumes"), 1);
+    project.accept_all();
+    adapter.call(&own).await.unwrap();
+    assert_eq!(project.holds("volumes"), 0);
+}
+
+#[tokio::test]
+async fn a_volume_that_a_user_keeps_survives_its_server_and_its_network() {
+    for (field, value) in [
+        ("protection", json!({"delete": true})),
+        ("server", json!(99)),
+    ] {
+        let (project, adapter) = with_volume().await;
+        project.with(|store| {
+            store.insert("servers", json!({"id": 99, "name": "rescue", "labels": {}}));
+            store.alter("volumes", |volume| volume[field] = value.clone());
+        });
+        adapter
+            .call(&call(Verb::Delete, &machine(1)))
+            .await
+            .unwrap();
+        let delete = call(Verb::Delete, &network("10.0.0.0/24"));
+        let refused = adapter.call(&delete).await.unwrap_err();
+        assert!(refused.detail.contains(labels::UID), "{refused}");
+        project.with(|store| {
+            store.alter("volumes", |volume| {
+                volume["labels"]
+                    .as_object_mut()
+                    .unwrap()
+                    .remove(labels::UID);
+            });
+        });
+        adapter.call(&delete).await.unwrap();
+        assert_eq!(project.holds("volumes"), 1, "{field}");
+    }
+}
+
+#[tokio::test]
+async fn a_new_server_neither_inherits_nor_deletes_the_volume_of_a_lost_one() {
+    let (project, adapter) = with_volume().await;
+    project.with(|store| store.things.remove("servers"));
+    let old = project.with(|store| store.of("volumes").to_vec());
+    let mut create = call(Verb::Create, &machine_with_disk(1));
+    create.key = IdempotencyKey(8);
+    project.refuse("POST /servers", 403, "resource_limit_exceeded");
+    assert_eq!(class(&adapter.call(&create).await), ErrorClass::Quota);
+    assert_eq!(project.with(|store| store.of("volumes").to_vec()), old);
+    project.accept_all();
+    observed(adapter.call(&create).await);
+    assert_eq!(project.holds("volumes"), 2);
+
+    project.with(|store| store.things.remove("networks"));
+    let delete = call(Verb::Delete, &network("10.0.0.0/24"));
+    assert_eq!(class(&adapter.call(&delete).await), ErrorClass::Busy);
+    project.with(|store| store.things.remove("servers"));
+    adapter.call(&delete).await.unwrap();
+    assert_eq!(project.holds("volumes"), 0);
+}
