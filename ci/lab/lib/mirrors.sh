@@ -60,10 +60,15 @@ http:
 END
   serve registry docker-registry serve "$SERVED/registry.yaml"
   within 30 socat /dev/null TCP:127.0.0.1:5443 || return
-  for image in "$packages"/images/*.tar; do
-    name=$(basename "$image" .tar)
+  for image in "$packages"/images/*.tar "$(ci/lab/images/addons)"/images/*.tar; do
+    name=$(tar --extract --to-stdout --file "$image" manifest.json | sed 's/.*"RepoTags":\["\([^"]*\)".*/\1/')
+    # The registry mirrors Docker Hub, and has all other images in the manifest's `imageRepository`.
+    case $name in
+      docker.io/*) name=${name#docker.io/} ;;
+      *) name=k8s/${name##*/} ;;
+    esac
     (in_lab skopeo copy --quiet --dest-tls-verify=false --dest-compress-level 1 --dest-compress-format gzip \
-      "docker-archive:$image" "docker://registry.lab.test:5443/k8s/${name/_/:}") || return
+      "docker-archive:$image" "docker://registry.lab.test:5443/$name") || return
   done
 }
 
