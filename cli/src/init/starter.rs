@@ -5,7 +5,7 @@ use super::places::{StarterPlace, credentials};
 use crate::args::StarterSize;
 use quorate_manifest::manifest::{ProviderKind, major_minor};
 use quorate_manifest::yaml::scalar_text;
-use quorate_model::builtin::METRICS_SERVER_MINOR;
+use quorate_model::graph::builtin::METRICS_SERVER_MINOR;
 use std::fmt::Write as _;
 
 /// The longest name of a pool.

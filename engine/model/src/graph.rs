@@ -5,6 +5,7 @@
 mod access;
 mod addons;
 mod builder;
+pub mod builtin;
 mod cluster_ports;
 mod failover;
 mod load_balancing;

@@ -2,7 +2,6 @@
 //!
 //! Adapters depend on this crate. It does not know how a change is planned or executed.
 
-pub mod builtin;
 pub mod call;
 pub mod catalog;
 pub mod cluster_dns;

@@ -112,6 +112,9 @@ pub struct AgentDuties {
     pub balancers: Vec<ServiceBalancer>,
     /// A load balancer asks these control planes which Service has which port.
     pub controllers: Vec<Ipv4Addr>,
+    /// A node marks the probes for its pods, so that kube-router lets them pass.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub marks_probes: bool,
 }
 
 impl AgentDuties {

@@ -2,7 +2,7 @@
 
 use super::view::ManifestView;
 use quorate_manifest::diagnostic::Finding;
-use quorate_model::builtin::METRICS_SERVER_MINOR;
+use quorate_model::graph::builtin::METRICS_SERVER_MINOR;
 use quorate_model::scheduling::has_minor;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {

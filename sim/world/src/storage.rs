@@ -15,6 +15,7 @@ mod longhorn;
 mod losses;
 mod monitors;
 mod nodes;
+mod provisioner;
 mod replicas;
 #[cfg(test)]
 mod tests;
@@ -27,8 +28,10 @@ pub use losses::{DiskLoss, LostData};
 pub use nodes::{COPY_RATE, StorageNodeSpec};
 pub use replicas::COMPARED;
 
+use crate::ids::EndpointId;
 use ceph::SimCeph;
 use nodes::StorageNodes;
+use provisioner::Provisioner;
 use quorate_manifest::manifest::{DataSet, Domain, StorageEngine};
 use quorate_manifest::time::Span;
 use replicas::ReplicaSet;
@@ -59,6 +62,8 @@ pub struct SimStorage {
     templates: BTreeMap<u16, VolumeTemplate>,
     volumes: BTreeMap<VolumeId, SimVolume>,
     ceph: SimCeph,
+    /// None: the user provides local volumes, at any time.
+    provisioner: Option<Provisioner>,
     is_active: bool,
 }
 
@@ -121,6 +126,18 @@ impl SimStorage {
     pub fn claim(&self, id: VolumeId) -> String {
         let workload = &self.templates[&id.workload].workload;
         format!("default/data-{workload}-{}", id.slot)
+    }
+
+    /// To be called before [`Self::observe`] if the cluster has the built-in provisioner of local volumes, with the
+    /// nodes that its pod prefers first.
+    pub fn observe_provisioner(&mut self, env: &impl StorageEnv, nodes: &[EndpointId]) {
+        self.provisioner.get_or_insert_default().observe(env, nodes);
+    }
+
+    /// Whether the built-in provisioner was ever observed. It stays when it leaves the manifest.
+    #[must_use]
+    pub fn has_provisioner(&self) -> bool {
+        self.provisioner.is_some()
     }
 
     /// To be called once in each [`INTERVAL`], with all volumes that pods have ever claimed.

@@ -33,7 +33,7 @@ const PROBES: u32 = 3;
 
 /// kube-router's mark for packets that a NetworkPolicy allows. A probe belongs to no tracked connection, so without it
 /// none would reach a client that has a policy for ingress.
-const POLICY_ALLOWS: u32 = 0x1_0000;
+const POLICY_ALLOWS: &str = "meta mark set meta mark | 0x10000";
 
 const NO_RULES: &str = "table ip quorate-failover\ndelete table ip quorate-failover\n";
 
@@ -46,6 +46,8 @@ pub(crate) struct DeadEnds {
     pub(crate) gone_pods: BTreeSet<Ipv4Addr>,
     /// Machines to which the connections of HAProxy end, and those through the Service of the API.
     pub(crate) gone_machines: BTreeSet<Ipv4Addr>,
+    /// Whether probes have to pass kube-router.
+    pub(crate) marks_probes: bool,
 }
 
 pub(crate) async fn keep(wanted: watch::Receiver<DeadEnds>) -> Infallible {
@@ -95,6 +97,7 @@ async fn reset(ends: &DeadEnds, with_probes: bool) -> io::Result<()> {
 
 fn rules(ends: &DeadEnds) -> String {
     let life = RESETS_LIFE.as_secs();
+    let mark = if ends.marks_probes { POLICY_ALLOWS } else { "" };
     // A client would take a reset for its SYN as a refusal, and not try again. That is right only if it has dialled the
     // pod itself, as operators and gateways do, and no Service.
     let reset = "tcp flags & syn == 0 goto end";
@@ -114,7 +117,7 @@ fn rules(ends: &DeadEnds) -> String {
     }}
     chain probes {{
         type filter hook output priority -300;
-        tcp sequence {PROBE_NUMBER} tcp ackseq {PROBE_NUMBER} notrack meta mark set meta mark | {POLICY_ALLOWS:#x}
+        tcp sequence {PROBE_NUMBER} tcp ackseq {PROBE_NUMBER} notrack {mark}
     }}
     chain forwarded {{
         type filter hook forward priority -20;

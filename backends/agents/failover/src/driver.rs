@@ -224,6 +224,7 @@ impl Driver {
 
     fn find_dead_ends(&self) -> DeadEnds {
         let (own, mut ends) = (self.own_withdrawn(), DeadEnds::default());
+        ends.marks_probes = self.stored.duties.marks_probes;
         ends.gone_machines.extend(self.removed.keys());
         for machine in &self.lost {
             let lists = self.withdrawn_by_others.values().chain([&own]);

@@ -97,6 +97,17 @@ volume_outlives_its_pod() {
     && pod_with_claim second kept && within 10 says first fetches second 127.0.0.1
 }
 
+# As on the successor of a lost machine.
+missing_data_stops_pod() {
+  local worker code=0
+  worker=$(worker_at b)
+  in_builtin delete pod second && on "$worker" mv /opt/local-path-provisioner /opt/away || return 1
+  builtin_pod second writer b 'persistentVolumeClaim: { claimName: kept }' \
+    && within 30 says 'FailedMount.*does not exist' in_builtin get events || code=1
+  on "$worker" mv --no-target-directory /opt/away /opt/local-path-provisioner \
+    && within 60 says first fetches second 127.0.0.1 && return "$code"
+}
+
 volume_blocks_removal() {
   local code=0
   cp "$LAB/machines.yaml" "$LAB/before.yaml"
@@ -142,6 +153,7 @@ step_builtin() {
   check "a policy for the mesh admits the load balancer" load_balancer_reaches_both
   check "a neighbor of a node reaches no pod" neighbor_is_kept_out
   check "a claim without a class gets a volume that outlives its pod" volume_outlives_its_pod
+  check "without its directory, the volume does not mount" missing_data_stops_pod
   check "the data guard blocks the removal of its node" volume_blocks_removal
   check "all nodes have metrics" within 60 metrics_of_nodes 5
   check "the provisioner runs at provider a" provisioner_moves_to_a

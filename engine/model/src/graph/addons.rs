@@ -1,7 +1,7 @@
 //! Add-ons. The built-in ones are independent of each other. Each of the user's needs all that precede it.
 
 use super::builder::GraphBuilder;
-use crate::builtin;
+use super::builtin;
 use crate::random::hash_name;
 use crate::resource::{AddonSpec, ResourceId, ResourceSpec};
 use quorate_manifest::manifest::{Addon, Builtin, Manifest};

@@ -6,7 +6,7 @@ use crate::host_settings::local_sources;
 use crate::random::hash_name;
 use crate::resource::{AgentDuties, ResourceSpec, ServiceBalancer};
 use crate::topology::{Node, Topology};
-use quorate_manifest::manifest::{NodeTimers, Role};
+use quorate_manifest::manifest::{Builtin, NodeTimers, Role};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
@@ -82,6 +82,9 @@ fn duties(topology: &Topology, node: &Node) -> AgentDuties {
     if roles_on(topology, node).any(|(_, role)| role.service) {
         duties.controllers = addresses(topology.with_role(Role::ControlPlane));
     }
+    duties.marks_probes = spec.has_builtin(Builtin::NetworkPolicy)
+        && spec.failover.is_some_and(|it| it.endpoints)
+        && (node.has_role(Role::Worker) || node.has_role(Role::ControlPlane));
     if !node.has_role(Role::ControlPlane) {
         return duties;
     }

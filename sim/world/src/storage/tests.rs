@@ -2,6 +2,7 @@
 
 mod ceph;
 mod longhorn;
+mod provisioner;
 
 use super::*;
 use crate::ids::EndpointId;

@@ -73,6 +73,7 @@ impl SimStorage {
         let template = &self.templates[&claimed.id.workload];
         let bytes = template.data.size.0;
         let backing = match template.engine {
+            None if self.provisioner.as_ref().is_some_and(|it| !it.works(env)) => None,
             None => local::create(&mut self.nodes, bytes, machine).map(Backing::Local),
             Some(StorageEngine::Longhorn) => {
                 let wanted = self.pool.map_or(1, |pool| pool.replicas);
@@ -107,7 +108,10 @@ impl SimStorage {
         let user = claimed.machine.filter(|machine| env.node(*machine).runs);
         let (is_served, timeout) = match &mut volume.backing {
             Backing::Local(set) => {
-                notes.extend(local::refill(set, nodes, claimed, user));
+                // The volumes of the built-in provisioner do not mount without their directory.
+                if self.provisioner.is_none() {
+                    notes.extend(local::refill(set, nodes, claimed, user));
+                }
                 (local::serves(set, nodes, user), Span::ZERO)
             }
             Backing::Longhorn(set) => {

@@ -11,8 +11,8 @@ pub(super) use existing::respect_existing;
 
 use super::manifest_text;
 use quorate_manifest::manifest::{Builtin, Manifest};
-use quorate_model::builtin::{BuiltinConfig, project, release_file, version};
 use quorate_model::call::ApiError;
+use quorate_model::graph::builtin::{BuiltinConfig, project, release_file, version};
 use serde_json::Value;
 
 /// The manifest field that can name another release.

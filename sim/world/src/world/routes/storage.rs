@@ -10,6 +10,7 @@ use crate::timeline::TimelineTrack;
 use crate::world::SimWorld;
 use crate::world::env::WorldStorageEnv;
 use crate::world::events::WorldEvent;
+use quorate_manifest::manifest::Builtin;
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
 use quorate_model::resource::ResourceId;
 
@@ -53,6 +54,12 @@ impl SimWorld {
             etcd: self.etcd.as_ref(),
             kube: &self.kube,
         };
+        if self.storage.has_provisioner() || self.manifest.spec.has_builtin(Builtin::LocalStorage) {
+            let mut nodes = self.kube.views();
+            nodes.sort_by_key(|it| !it.control_plane);
+            let nodes: Vec<_> = nodes.iter().map(|it| it.machine).collect();
+            self.storage.observe_provisioner(&env, &nodes);
+        }
         for note in self.storage.observe(&env, &uses) {
             self.on_storage(note);
         }

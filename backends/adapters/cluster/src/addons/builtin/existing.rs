@@ -6,8 +6,8 @@ use crate::api::Pages;
 use kube::Client;
 use kube::api::ListParams;
 use quorate_manifest::manifest::Builtin;
-use quorate_model::builtin::project;
 use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::graph::builtin::project;
 use serde_json::{Value, json};
 
 /// The label of the objects of built-in add-ons.

@@ -3,8 +3,8 @@
 use crate::addons::cni::use_api_proxy;
 use crate::addons::release_edits::{container, find_object, remove_field};
 use quorate_manifest::manifest::Builtin;
-use quorate_model::builtin::version;
 use quorate_model::call::ApiError;
+use quorate_model::graph::builtin::version;
 use serde_json::{Value, json};
 
 const NAME: &str = "kube-router";

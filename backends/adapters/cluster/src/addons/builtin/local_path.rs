@@ -4,6 +4,7 @@ use crate::addons::manifest_text::parse_objects;
 use crate::addons::release_edits::{container, find_object, probe_promptly, unexpected_manifest};
 use crate::api::CONTROL_PLANE;
 use quorate_model::call::ApiError;
+use quorate_model::graph::builtin::PROVISIONER_TOLERATION;
 use serde_json::{Value, json};
 
 /// The name of its StorageClass.
@@ -15,13 +16,14 @@ const NAME: &str = "local-path-provisioner";
 /// The image of the pods that create and delete directories. The project names no tag.
 const HELPER_IMAGE: &str = "docker.io/library/busybox";
 const HELPER_TAG: &str = "1.37.0";
-/// It has no leader election, so its only pod leaves a lost node after this time.
-const TOLERATION_SECONDS: u32 = 30;
 
 pub(super) fn adapt(objects: &mut Vec<Value>, is_default: bool) -> Result<(), ApiError> {
     move_to_kube_system(objects);
     let class = find_object(objects, "StorageClass", CLASS)?;
     class["metadata"]["annotations"][IS_DEFAULT] = json!(is_default.to_string());
+    // On the successor of a lost machine, a `hostPath` volume would be an empty directory. A `local`
+    // volume fails to mount, so no database starts without its data.
+    class["metadata"]["annotations"]["defaultVolumeType"] = json!("local");
     adapt_helper(find_object(objects, "ConfigMap", "local-path-config")?)?;
 
     let deployment = find_object(objects, "Deployment", NAME)?;
@@ -32,7 +34,7 @@ pub(super) fn adapt(objects: &mut Vec<Value>, is_default: bool) -> Result<(), Ap
     let briefly = |condition: &str| {
         json!({
             "key": format!("node.kubernetes.io/{condition}"), "operator": "Exists",
-            "effect": "NoExecute", "tolerationSeconds": TOLERATION_SECONDS,
+            "effect": "NoExecute", "tolerationSeconds": PROVISIONER_TOLERATION.as_secs(),
         })
     };
     let control_plane = json!({"key": CONTROL_PLANE, "operator": "Exists"});

@@ -3,8 +3,8 @@
 use crate::addons::release_edits::{container, find_object, probe_promptly, remove_field};
 use crate::api::CONTROL_PLANE;
 use quorate_manifest::manifest::Builtin;
-use quorate_model::builtin::version;
 use quorate_model::call::ApiError;
+use quorate_model::graph::builtin::version;
 use serde_json::{Value, json};
 
 const NAME: &str = "metrics-server";

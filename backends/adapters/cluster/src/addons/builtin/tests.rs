@@ -76,6 +76,10 @@ fn local_storage(is_default: bool) -> Vec<Value> {
 #[test]
 fn local_path_runs_in_kube_system_with_a_pinned_helper() {
     let objects = local_storage(true);
+    assert_eq!(
+        objects[0]["metadata"]["annotations"]["defaultVolumeType"],
+        "local"
+    );
     let helper = objects[1]["data"]["helperPod.yaml"].as_str().unwrap();
     assert!(helper.contains("busybox:1.37.0"), "{helper}");
     assert_eq!(objects[2]["metadata"]["namespace"], "kube-system");

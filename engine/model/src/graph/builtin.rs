@@ -3,14 +3,17 @@
 //! kube-router has a pod on every node, and metrics-server on every control plane node. The one pod
 //! of local-path-provisioner requests nothing, and can run on any node. Does not know their objects.
 
-use crate::graph::node_ports;
+use super::cluster_ports::node_ports;
 use ipnet::Ipv4Net;
 use quorate_manifest::manifest::{Builtin, CniName, Manifest};
+use quorate_manifest::time::Span;
 use quorate_manifest::units::PortRange;
 use serde::Serialize;
 
 /// The oldest minor release of Kubernetes that the default release of metrics-server supports.
 pub const METRICS_SERVER_MINOR: u32 = 34;
+/// local-path-provisioner has no leader election, so its only pod leaves a lost node after this time.
+pub const PROVISIONER_TOLERATION: Span = Span::from_secs(30);
 /// The minor release since which a Service can prefer the pod on its client's node.
 const PREFER_SAME_NODE_MINOR: u32 = 34;
 
