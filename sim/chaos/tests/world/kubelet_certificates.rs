@@ -74,7 +74,10 @@ fn existing_nodes_get_certificates_without_a_drain() {
     world.set_manifest(&manifest(ON));
     let calls = apply(&mut world);
     assert_eq!(valid(&world), [true; 4]);
-    assert!(calls.lines().all(|it| it.starts_with("update")), "{calls}");
+    // etcd's leader hands over before any update of its node.
+    let changes = calls.lines().filter(|it| !it.starts_with("move-leader"));
+    let verbs: Vec<_> = changes.filter_map(|it| it.split(' ').next()).collect();
+    assert_eq!(verbs, ["update"; 4], "{calls}");
     assert!(!calls.contains("kubelet-certificate"), "{calls}");
 }
 
