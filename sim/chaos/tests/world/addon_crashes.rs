@@ -15,7 +15,7 @@ apiVersion: quorate.dev/v1
 kind: Cluster
 metadata: { name: shop }
 spec:
-  kubernetes: { version: 1.35.2, networkPolicy: {} }
+  kubernetes: { version: 1.35.2, cni: { name: flannel }, networkPolicy: {} }
   providers: [{ name: htz, type: hetzner, credentials: { env: TOKEN } }]
   nodePools:
     - { name: all, provider: htz, region: fsn1, machineType: cx33, image: u, count: 1, roles: [control-plane, worker] }
