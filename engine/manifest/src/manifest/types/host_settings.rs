@@ -83,7 +83,6 @@ pub struct HostFile {
     pub from: Option<String>,
     /// The permissions in octal notation and in quotes. Defaults to `"0644"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("examples" = ["0600"]))]
     pub mode: Option<String>,
 }
 

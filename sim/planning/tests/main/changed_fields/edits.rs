@@ -29,6 +29,7 @@ const TEXTS: &[&str] = &[
     "100m",
     "64Mi",
     "100Gi",
+    "0600",
     "s3://other/other",
     "age1qyqszqgpqyqszqgpqyqszqgpqyqszqgpqyqszqgpqyqszqgpqyqs3290gq",
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB",
