@@ -169,7 +169,8 @@ fn a_login_is_added_rotated_and_removed_beside_those_of_the_user() {
         let machine = MachineDirectory::new();
         let own = format!("{table}.configs.\"own.example.com\".auth]\nauth = \"own\"\n");
         machine.write(CONFIG, &format!("  {table}]\n  config_path = ''\n{own}"));
-        let file = machine.write("login", "\u{feff}ana:a\"b\r\n");
+        let local = MachineDirectory::new();
+        let file = local.write("login", "\u{feff}ana:a\"b\r\n");
         let registries = json!([{"name": "docker.io", "credentials": {"file": file},
                                  "mirrors": [{"url": "https://m.example.com/v2/hub/"}]}]);
         let mut source = source(json!({}), &registries);
@@ -187,7 +188,7 @@ fn a_login_is_added_rotated_and_removed_beside_those_of_the_user() {
         let hosts = machine.read("etc/containerd/certs.d/docker.io/hosts.toml");
         assert!(hosts.unwrap().ends_with("override_path = true\n"));
 
-        machine.write("login", "ana:new");
+        local.write("login", "ana:new");
         assert!(machine.changes(&source).is_some());
         source.compares_local_files = false;
         assert_eq!(machine.changes(&source), None);
