@@ -174,7 +174,11 @@ async fn run_kubeadm(
     // Through the machine's own proxy, which knows the live API servers.
     let endpoint = format!("127.0.0.1:{API_PROXY_PORT}");
     let config = node.config().join(registration, credentials, &endpoint);
-    let join = kubeadm::command(node, KubeadmCommand::Join).with_config(config);
+    let mut join = kubeadm::command(node, KubeadmCommand::Join).with_config(config);
+    if node.another_join_follows && node.config().release().join_awaits_components() {
+        let skip = "--skip-phases=wait-control-plane";
+        join.arguments.push(skip.to_owned());
+    }
     let joined = join
         .then([FileChange::write(paths::BEGUN, DONE)])
         .run(node)

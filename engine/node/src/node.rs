@@ -119,6 +119,7 @@ pub struct NodeSession<'a> {
     now: Time,
     notes: Vec<String>,
     is_cut_off: bool,
+    pub(crate) another_join_follows: bool,
 }
 
 impl<'a> NodeSession<'a> {
@@ -142,7 +143,16 @@ impl<'a> NodeSession<'a> {
             now: Time::ZERO,
             notes: Vec::new(),
             is_cut_off: false,
+            another_join_follows: false,
         })
+    }
+
+    /// If another control plane node joins next, this join ends when its etcd member votes. The other components
+    /// start meanwhile. The last join always waits for all components, so that no old node is removed before that.
+    #[must_use]
+    pub fn before_another_join(mut self, follows: bool) -> Self {
+        self.another_join_follows = follows;
+        self
     }
 
     /// Reads the facts that most procedures need.

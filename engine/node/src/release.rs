@@ -127,6 +127,11 @@ impl KubernetesRelease {
         self.minor >= 32
     }
 
+    /// Whether `kubeadm join` ends with a wait for the components of a control plane node (since 1.33).
+    pub(crate) fn join_awaits_components(&self) -> bool {
+        self.minor >= 33
+    }
+
     /// Whether its kubelet does not start with `--pod-infra-container-image`, which has had no effect since 1.27.
     pub(crate) fn refuses_pod_infra_image(&self) -> bool {
         self.minor >= 35

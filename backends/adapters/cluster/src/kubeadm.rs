@@ -26,7 +26,7 @@ use std::time::Duration;
 const PLUGIN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Time between observations of a cluster during a join.
-const WATCH_INTERVAL: Duration = Duration::from_secs(2);
+const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 
 impl<R: JobRunner> ClusterAdapter<R> {
     /// Answers a call that needs procedures.
@@ -46,13 +46,13 @@ impl<R: JobRunner> ClusterAdapter<R> {
         }
     }
 
-    /// Observes the cluster again and again. A member counts as healthy 5 s after its first answer,
+    /// Observes etcd again and again. A member counts as healthy 5 s after it was first seen,
     /// so an early observation saves the next join from waiting.
     async fn watch(&self, call: &Call) {
         loop {
             tokio::time::sleep(WATCH_INTERVAL).await;
             // The next observation repeats a failed one.
-            let _ = self.access.observe(call).await;
+            let _ = self.access.note_members(&call.addresses).await;
         }
     }
 }

@@ -4,7 +4,8 @@ use super::{CHANGE_TIMEOUT, ClusterStep, JOIN_TIMEOUT, NodeCall, SHORT_TIMEOUT};
 use crate::config::{JoinCredentials, NodeRegistration};
 use crate::credentials::invite;
 use crate::join::{JoinState, join, join_state};
-use crate::node::{NodeResult, NodeRole, node_name};
+use crate::node::{NodeResult, NodeRole, NodeSession, node_name};
+use quorate_manifest::manifest::Role;
 use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, CallResult, ErrorClass, MemberView, Reply};
 use std::net::Ipv4Addr;
@@ -13,18 +14,33 @@ impl NodeCall<'_> {
     /// Runs `kubeadm join --control-plane`, which adds and starts a member of etcd and an API server.
     pub(super) async fn join_control_plane(&self, address: Ipv4Addr) -> CallResult {
         let role = NodeRole::ControlPlane;
-        let mut credentials = None;
+        let (mut credentials, mut another_follows) = (None, false);
         if self.join_state(role).await?.needs_credentials() {
-            self.remove_old_member().await?;
+            let members = self.cluster.members().await?;
+            self.remove_old_member(&members).await?;
+            another_follows = members.len() as u64 + 1 < self.desired_members();
             self.cluster.step(ClusterStep::SnapshotBeforeJoin).await?;
             credentials = Some(self.join_credentials(role).await?);
         }
         let metadata = self.first_metadata();
         let (registration, fingerprint) =
             (self.registration(address, &metadata), self.fingerprint());
-        self.run_kubeadm_join(&registration, credentials, Some(fingerprint), JOIN_TIMEOUT)
+        let node = self.joining_node(JOIN_TIMEOUT)?;
+        let node = node.before_another_join(another_follows);
+        self.run_kubeadm_join(node, &registration, credentials, Some(fingerprint))
             .await?;
         Ok(Reply::Done)
+    }
+
+    fn desired_members(&self) -> u64 {
+        let pools = self.manifest.spec.node_pools.iter();
+        let pools = pools.filter(|pool| pool.roles.contains(&Role::ControlPlane));
+        pools.map(|pool| pool.node_range().0).sum()
+    }
+
+    /// With the time that the steps before the join leave of `timeout`.
+    fn joining_node(&self, timeout: Span) -> NodeResult<NodeSession<'_>> {
+        self.node(Span(timeout.0 - SHORT_TIMEOUT.0))
     }
 
     pub(super) async fn join_worker(&self, registration: &NodeRegistration<'_>) -> NodeResult {
@@ -36,7 +52,8 @@ impl NodeCall<'_> {
             JoinState::Running => None,
             JoinState::Joined => return Ok(()),
         };
-        self.run_kubeadm_join(registration, credentials, None, CHANGE_TIMEOUT)
+        let node = self.joining_node(CHANGE_TIMEOUT)?;
+        self.run_kubeadm_join(node, registration, credentials, None)
             .await
     }
 
@@ -48,12 +65,11 @@ impl NodeCall<'_> {
     /// Deletes the token of a join that has succeeded. A failed one may still run on its machine.
     async fn run_kubeadm_join(
         &self,
+        node: NodeSession<'_>,
         registration: &NodeRegistration<'_>,
         credentials: Option<JoinCredentials>,
         fingerprint: Option<u64>,
-        timeout: Span,
     ) -> NodeResult {
-        let node = self.node(Span(timeout.0 - SHORT_TIMEOUT.0))?;
         let done = Box::pin(join(node, registration, credentials.as_ref(), fingerprint)).await;
         done.map_err(|error| without_secrets(error, credentials.as_ref()))?;
         match credentials {
@@ -64,10 +80,10 @@ impl NodeCall<'_> {
 
     /// Removes a machine's old member before it joins, if that has no vote. A voter must stay, because another member
     /// in its place would break it.
-    async fn remove_old_member(&self) -> NodeResult {
+    async fn remove_old_member(&self, members: &[MemberView]) -> NodeResult {
         let machine = &self.machine;
         let votes = |it: &MemberView| it.machine == *machine && it.started && !it.learner;
-        if self.cluster.members().await?.iter().any(votes) {
+        if members.iter().any(votes) {
             let message = format!(
                 "{machine}: its etcd member is a voter, but its API server does not respond: \
                  wait until it recovers, or replace the machine"

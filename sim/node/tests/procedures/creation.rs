@@ -136,6 +136,27 @@ fn init_skips_coredns_without_its_image_and_names_other_missing_ones() {
 }
 
 #[test]
+fn a_join_before_another_skips_the_last_wait_of_a_kubeadm_that_has_one() {
+    for (version, expected) in [
+        ("1.32.4", "kubeadm join"),
+        (VERSION, "kubeadm join --skip-phases=wait-control-plane"),
+    ] {
+        let manifest = manifest_with(version, json!({}));
+        let mut first = control_plane(&manifest);
+        let (mut machine, credentials) = invited(&mut first, &manifest, NodeRole::ControlPlane);
+        let session = node(&mut machine, &manifest).before_another_join(true);
+        run(quorate_node::join(
+            session,
+            &place(),
+            Some(&credentials),
+            Some(1),
+        ))
+        .unwrap();
+        assert_eq!(machine.done(), [expected]);
+    }
+}
+
+#[test]
 fn joins_survive_every_interruption() {
     let manifest = manifest_with(
         VERSION,

@@ -58,7 +58,7 @@ pub(crate) fn run<T>(
     }
 }
 
-fn place() -> NodeRegistration<'static> {
+pub(crate) fn place() -> NodeRegistration<'static> {
     NodeRegistration {
         name: "shop-cp-1".to_owned(),
         provider_id: "quorate://shop/cp/1".to_owned(),

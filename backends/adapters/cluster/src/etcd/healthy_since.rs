@@ -2,7 +2,8 @@
 //! has answered for 5 s without a break (`HealthInterval`, `server/etcdserver/server.go`).
 //!
 //! At the first observation there is no history. Then a member counts at once if the asked member
-//! has an active stream to it (`etcd_network_active_peers`).
+//! has an active stream to it (`etcd_network_active_peers`). For a member that has never answered, the time with
+//! such a stream counts, as it does for etcd. A member that does not answer is never healthy.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -15,6 +16,8 @@ const HEALTH_INTERVAL: Duration = Duration::from_secs(5);
 pub(crate) struct HealthySince {
     begun: bool,
     since: BTreeMap<u64, Instant>,
+    /// The members that have answered at some time.
+    known: BTreeSet<u64>,
 }
 
 impl HealthySince {
@@ -32,9 +35,11 @@ impl HealthySince {
         connected: &BTreeSet<u64>,
     ) -> BTreeSet<u64> {
         let first = !std::mem::replace(&mut self.begun, true);
-        self.since.retain(|id, _| answering.contains(id));
-        for id in answering {
-            let settled = first && connected.contains(id);
+        self.known.extend(answering);
+        let present = answering | &(connected - &self.known);
+        self.since.retain(|id, _| present.contains(id));
+        for id in &present {
+            let settled = first && connected.contains(id) && answering.contains(id);
             let since = if settled {
                 now.checked_sub(HEALTH_INTERVAL).unwrap_or(now)
             } else {
@@ -43,7 +48,7 @@ impl HealthySince {
             self.since.entry(*id).or_insert(since);
         }
         let settled = |(id, since): (&u64, &Instant)| {
-            (now.duration_since(*since) >= HEALTH_INTERVAL).then_some(*id)
+            (answering.contains(id) && now.duration_since(*since) >= HEALTH_INTERVAL).then_some(*id)
         };
         self.since.iter().filter_map(settled).collect()
     }
@@ -100,6 +105,21 @@ mod tests {
         assert_eq!(sight.update(at(8), &set(&[1, 2]), &connected), set(&[1]));
         assert_eq!(
             sight.update(at(13), &set(&[1, 2]), &connected),
+            set(&[1, 2])
+        );
+    }
+
+    #[test]
+    fn a_new_member_counts_from_its_connection_once_it_answers() {
+        let mut sight = HealthySince::default();
+        let start = Instant::now() + Duration::from_secs(60);
+        let at = |s: u64| start + Duration::from_secs(s);
+        sight.update(at(0), &set(&[1]), &set(&[1]));
+        sight.update(at(1), &set(&[1]), &set(&[2, 3]));
+        assert_eq!(sight.update(at(7), &set(&[1]), &set(&[2])), set(&[1]));
+        // The third one has lost its connection in between.
+        assert_eq!(
+            sight.update(at(8), &set(&[1, 2, 3]), &set(&[])),
             set(&[1, 2])
         );
     }

@@ -107,12 +107,27 @@ impl<R: JobRunner> ClusterAccess<R> {
             pending_pods: kubernetes.pending_pods,
             pods: kubernetes.pods.map(Box::new),
             storage: kubernetes.storage,
+            addons: Box::new(kubernetes.addons),
             data: Box::new(kubernetes.data),
             dns: kubernetes.dns,
+            unenforced_policies: kubernetes.unenforced_policies.map(Box::new),
             network: kubernetes.network,
             ca: ca.map(Box::new),
             next_ca: next_ca.map(Box::new),
         })
+    }
+
+    /// Notes which members respond or are connected. A new member replicates the log at once, but may serve clients
+    /// only after etcd's request timeout, if its own announcement reached it in a snapshot.
+    pub(crate) async fn note_members(&self, addresses: &PublicAddresses) -> Result<(), ApiError> {
+        let route = self.route(addresses, None).await?;
+        let (membership, mut metrics) = Box::pin(self.membership(&route, addresses)).await?;
+        if metrics.is_none() && membership.statuses.len() < membership.members.len() {
+            let gateway = self.local_etcd(&route, addresses).await?;
+            metrics = gateway.text("metrics", STATUS_TIMEOUT).await.ok();
+        }
+        self.healthy_members(&membership, metrics.as_deref());
+        Ok(())
     }
 
     /// The members with their statuses. The first time, the metrics of the asked member, too.
