@@ -11,7 +11,9 @@ use quorate_model::graph::FAILOVER_PORT;
 use quorate_model::resource::{ResourceId, ResourceSpec};
 use sha2::{Digest, Sha256};
 use std::net::Ipv4Addr;
-use std::path::Path;
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
+use std::sync::Mutex;
 use std::time::Duration;
 
 /// The program has about 15 MB, which takes this long at 1 Mb/s.
@@ -101,7 +103,8 @@ impl<R: JobRunner> MachineAdapter<R> {
         job: MachineJob<'_>,
         AgentUpload { title, file }: AgentUpload,
     ) -> Result<JobOutput, ApiError> {
-        let digest = self.agent_binary.as_deref().map(file_digest).transpose()?;
+        let binary = self.agent_binary.as_ref();
+        let digest = binary.map(AgentBinary::digest).transpose()?;
         let job = job.with("Q_AGENT", digest.clone().unwrap_or_default());
         let output = at.run_with_packages(job.clone()).await?;
         if !wants_agent(&output) {
@@ -112,7 +115,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             return Err(ApiError::new(ErrorClass::Invalid, message));
         };
         let upload = MachineJob {
-            input: self.agent_binary.as_deref(),
+            input: binary.map(|it| it.path.as_path()),
             ..MachineJob::changing(title, &[UPLOAD_AGENT], UPLOAD_LIMIT)
         };
         at.run(upload.with("Q_AGENT", digest).with("Q_TO", file.to_owned()))
@@ -148,19 +151,59 @@ fn with_avoided(settings: &str, avoided: &[Ipv4Addr]) -> Option<ResourceSpec> {
     }
 }
 
-/// The SHA-256 of a file, in hexadecimal.
-fn file_digest(path: &Path) -> Result<String, ApiError> {
-    let bytes = std::fs::read(path).map_err(|error| {
-        let message = format!("cannot read the agent {}: {error}", path.display());
-        ApiError::new(ErrorClass::Invalid, message)
-    })?;
-    Ok(format!("{:x}", Sha256::digest(bytes)))
+/// Inode, size and time of the last change, which tell a file from its replacement.
+type FileVersion = (u64, u64, i64, i64);
+
+/// The file of the program. All machines need its checksum, and no other call proceeds while that is computed.
+pub(crate) struct AgentBinary {
+    path: PathBuf,
+    known: Mutex<Option<(FileVersion, String)>>,
+}
+
+impl AgentBinary {
+    pub(crate) fn new(path: PathBuf) -> Self {
+        let known = Mutex::default();
+        Self { path, known }
+    }
+
+    /// Its SHA-256, in hexadecimal. The file is read again only if it has changed.
+    fn digest(&self) -> Result<String, ApiError> {
+        let unreadable = |error: std::io::Error| {
+            let message = format!("cannot read the agent {}: {error}", self.path.display());
+            ApiError::new(ErrorClass::Invalid, message)
+        };
+        let file = std::fs::metadata(&self.path).map_err(unreadable)?;
+        let version = (file.ino(), file.len(), file.ctime(), file.ctime_nsec());
+        let mut known = self.known.lock().expect("hashing does not panic");
+        if let Some((_, digest)) = known.as_ref().filter(|it| it.0 == version) {
+            return Ok(digest.clone());
+        }
+        let bytes = std::fs::read(&self.path).map_err(unreadable)?;
+        let digest = format!("{:x}", Sha256::digest(bytes));
+        *known = Some((version, digest.clone()));
+        Ok(digest)
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use quorate_model::resource::AgentDuties;
+
+    #[test]
+    fn a_replaced_program_gets_a_new_checksum() {
+        let folder = tempfile::tempdir().unwrap();
+        let (path, new) = (folder.path().join("quorate"), folder.path().join("new"));
+        let binary = AgentBinary::new(path.clone());
+        for text in ["one", "two"] {
+            std::fs::write(&new, text).unwrap();
+            std::fs::rename(&new, &path).unwrap();
+            assert_eq!(
+                binary.digest().unwrap(),
+                format!("{:x}", Sha256::digest(text))
+            );
+        }
+    }
 
     #[test]
     fn only_a_witness_gets_avoided_machines_and_it_keeps_its_other_settings() {
