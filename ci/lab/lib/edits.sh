@@ -19,11 +19,12 @@ running() {
 
 # undisturbed COMMAND...: the command succeeds, and whatever ran before it still runs.
 undisturbed() {
-  local before after
+  local before after tasks
   before=$(running) && "$@" || return 1
-  # A kubelet reports a restart some seconds later.
   sleep 5
-  after=$(running) || return 1
+  # A kubelet reports the end of a container late, so containerd is asked, too.
+  tasks=$(on_each ctr --namespace k8s.io tasks list | awk '$3 == "RUNNING" { print $1 }') || return 1
+  after=$(running | TASKS=$tasks awk -F :// 'NF == 1 || index(ENVIRON["TASKS"], $2)') || return 1
   ! comm -23 <(echo "$before") <(echo "$after") | sed 's/^/restarted or replaced: /' | grep . || return 1
   # shellcheck disable=SC2034 # `check` prints it
   note="$(grep --count :// <<<"$before") containers kept running"

@@ -15,13 +15,13 @@ copy_with_libraries() {
 }
 
 # pack NAME [ENTRYPOINT]: the image of $tree. $account is a line for /etc/passwd, in addition to root's.
-# $config has more keys of its configuration, as JSON. $also has more names.
+# $config has more keys of its configuration, as JSON.
 pack() {
-  local name=$1 entry=${2:-} folder=$work/pack digest settings tags file=${1##*/}
+  local name=$1 entry=${2:-} folder=$work/pack digest settings file=${1##*/}
   rm -rf "$folder" && mkdir "$folder"
   mkdir -p "$tree"/{etc,tmp}
   chmod 1777 "$tree/tmp"
-  [ -e "$tree/etc/passwd" ] || printf '%s\n' 'root:x:0:0:root:/:/bin/false' ${account:+"$account"} >"$tree/etc/passwd"
+  printf '%s\n' 'root:x:0:0:root:/:/bin/false' ${account:+"$account"} >"$tree/etc/passwd"
   archive "$folder/layer.tar" "$tree" .
   digest=$(sha256sum <"$folder/layer.tar" | cut -d ' ' -f 1)
   printf '{"architecture":"%s","os":"linux","config":{"Env":["PATH=%s"]%s},%s}' \
@@ -30,9 +30,7 @@ pack() {
     "\"rootfs\":{\"type\":\"layers\",\"diff_ids\":[\"sha256:$digest\"]}" >"$folder/config.json"
   settings=$(sha256sum <"$folder/config.json" | cut -d ' ' -f 1).json
   mv "$folder/config.json" "$folder/$settings"
-  # shellcheck disable=SC2086 # a list of words
-  tags=$(printf '"%s",' "$name" ${also:-})
-  printf '[{"Config":"%s","RepoTags":[%s],"Layers":["layer.tar"]}]' "$settings" "${tags%,}" \
+  printf '[{"Config":"%s","RepoTags":["%s"],"Layers":["layer.tar"]}]' "$settings" "$name" \
     >"$folder/manifest.json"
   archive "$part/images/${file//:/_}.tar" "$folder" manifest.json "$settings" layer.tar
   rm -rf "$tree"
