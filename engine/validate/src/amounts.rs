@@ -52,8 +52,12 @@ pub(crate) mod tests {
         let disk = "/spec/nodePools/4/disks/0/size";
         let request = "/spec/workloads/0/requests/memory";
         vec![
-            case("unit-missing", disk, json!(200)).with_error(),
-            case("unit-missing", disk, json!("200k")).with_error(),
+            case("unit-missing", disk, json!(200))
+                .with("volume-exceeds-disks")
+                .with_error(),
+            case("unit-missing", disk, json!("200k"))
+                .with("volume-exceeds-disks")
+                .with_error(),
             case("unit-missing", request, json!(512)).with_warning(),
             case("unit-missing", "/spec/workloads/1/data/size", json!(100)).with_warning(),
             RuleCase::clean(request, json!("1M")),

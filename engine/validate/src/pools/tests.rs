@@ -114,7 +114,7 @@ fn role_cases() -> Vec<RuleCase> {
             json!(true),
         )
         .and_set("/spec/nodePools/3/roles/-", json!("load-balancer")),
-        case("zero", "/spec/nodePools/4/disks/0/size", json!("0")),
+        case("zero", "/spec/nodePools/4/disks/0/size", json!("0")).with("volume-exceeds-disks"),
         case("zero", "/spec/nodePools/3/capacity/cpu", json!("0")),
         case(
             "no-control-plane",
