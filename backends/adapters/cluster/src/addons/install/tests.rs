@@ -2,7 +2,7 @@ use super::*;
 use crate::addons::helm_history::{STARTED, encoded};
 use crate::addons::observe_addons;
 use crate::fake::serve_api;
-use quorate_fake_cluster::{FakeApi, FakeRunner, control_plane, manifest};
+use quorate_fake_cluster::{FakeApi, FakeRunner, TestPki, control_plane, manifest};
 use quorate_manifest::manifest::{AddonFile, AddonFiles, HelmChart, Manifest};
 use quorate_model::call::AddonView;
 use quorate_model::resource::ResourceId;
@@ -113,7 +113,11 @@ impl Fixture {
 }
 
 #[tokio::test]
+#[ignore = "needs openssl"]
 async fn an_addon_is_applied_once_and_counts_only_when_it_is_ready() {
+    if !TestPki::is_available() {
+        return;
+    }
     let (mut it, job) = (Fixture::new().await, object("batch/v1", "Job", "seed"));
     assert_eq!(
         it.install(1, None).await.unwrap_err().class,
@@ -135,7 +139,11 @@ async fn an_addon_is_applied_once_and_counts_only_when_it_is_ready() {
 }
 
 #[tokio::test]
+#[ignore = "needs openssl"]
 async fn an_addon_deletes_nothing_and_a_failed_change_invalidates_its_mark() {
+    if !TestPki::is_available() {
+        return;
+    }
     let (mut it, new) = (Fixture::new().await, object("v1", "ConfigMap", "new"));
     it.install(1, Some(&object("v1", "ConfigMap", "old")))
         .await
@@ -156,7 +164,11 @@ async fn an_addon_deletes_nothing_and_a_failed_change_invalidates_its_mark() {
 }
 
 #[tokio::test]
+#[ignore = "needs openssl"]
 async fn helm_keeps_objects_and_continues_only_its_own_interrupted_upgrade() {
+    if !TestPki::is_available() {
+        return;
+    }
     let mut it = Fixture::new().await;
     it.install(1, Some(&object("v1", "ConfigMap", "old")))
         .await
