@@ -6,6 +6,7 @@ pub(crate) mod data;
 pub(crate) mod mesh;
 mod nodes;
 mod notes;
+mod policies;
 mod resources;
 mod scaling;
 mod storage;

@@ -79,6 +79,7 @@ pub(super) fn translate(
         storage: storage(&target, &from, report),
 
         workloads: Vec::new(),
+        addons: Vec::new(),
         workloads_from: Vec::new(),
         daemon_sets: Vec::new(),
         unknown: Vec::new(),
@@ -111,11 +112,15 @@ fn kubernetes_settings(cluster: &ClaudieCluster) -> Kubernetes {
     Kubernetes {
         version: version.to_owned(),
         cni: Cni::default(),
+        network_policy: None,
+        local_storage: None,
+        metrics_server: None,
         pod_cidr: Ipv4Net::new_assert(Ipv4Addr::new(10, 244, 0, 0), 16),
         service_cidr: Ipv4Net::new_assert(Ipv4Addr::new(10, 96, 0, 0), 12),
         etcd: EtcdSettings::default(),
         packages: None,
         image_repository: None,
+        registries: Vec::new(),
         cert_sans: Vec::new(),
         ca_issued_after: None,
         api_server: Default::default(),

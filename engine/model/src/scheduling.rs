@@ -4,6 +4,7 @@
 //! Must not know where pods are.
 
 mod allocatable;
+mod builtin_pods;
 mod labels;
 mod movable;
 mod nodes;

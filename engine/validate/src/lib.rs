@@ -3,11 +3,13 @@
 //! Each rule is a pure function that adds findings with a place, a reason and a fix. `references`
 //! reports an unknown name once, and all other rules ignore it. Knows no text, lines or files.
 
+mod addons;
 mod addresses;
 #[cfg(test)]
 mod advice;
 mod amounts;
 mod budgets;
+mod builtin;
 mod cluster_dns;
 mod control_plane;
 mod distances;
@@ -16,6 +18,7 @@ mod dns_names;
 mod egress;
 mod etcd;
 mod failover;
+mod host_settings;
 mod kubelet;
 mod kubernetes;
 mod labels;
@@ -39,6 +42,7 @@ mod providers;
 mod quorum;
 mod references;
 mod regions;
+mod registries;
 mod repair;
 mod replication;
 #[cfg(test)]
@@ -127,6 +131,8 @@ pub const CODES: &[&str] = &[
     "spot-load-balancer",
     "hosts-outside-static",
     "zone-twice",
+    "system-disk-too-small",
+    "system-disk-fixed",
     "region-missing",
     "machine-type-missing",
     "image-missing",
@@ -245,8 +251,16 @@ pub const CODES: &[&str] = &[
     "eviction-defaults-lost",
     // egress
     "proxy-malformed",
+    // registries
+    "registry-invalid",
+    // host settings
+    "host-setting-invalid",
+    "host-setting-owned",
     // cluster dns
     "cluster-dns-on-one-node",
+    "network-policy-twice",
+    "metrics-server-unsupported",
+    "metrics-server-unverified",
     // control plane
     "argument-with-dash",
     "argument-owned",
@@ -282,6 +296,9 @@ pub const CODES: &[&str] = &[
     // repair
     "repair-never-begins",
     "repair-knows-no-outage",
+    // add-ons
+    "addon-invalid",
+    "chart-invalid",
     // maintenance
     "maintenance-window-length",
     "maintenance-day-twice",
@@ -350,11 +367,15 @@ pub fn validate(manifest: &Manifest) -> Vec<Finding> {
         kubernetes::validate,
         kubelet::validate,
         egress::validate,
+        registries::validate,
+        host_settings::validate,
         cluster_dns::validate,
+        builtin::validate,
         control_plane::validate,
         storage::validate,
         volumes::validate,
         repair::validate,
+        addons::validate,
         maintenance::validate,
         workloads::validate,
     ];

@@ -1,7 +1,9 @@
 //! The status for people: the verdict, what is wrong and what to do, what is fine, and the tables that were asked for.
 
 use super::notes::Notes;
-use super::{Status, certificates, cluster_dns, data, mesh, nodes, resources, scaling, storage};
+use super::{
+    Status, certificates, cluster_dns, data, mesh, nodes, policies, resources, scaling, storage,
+};
 use crate::live::unready_nodes;
 use crate::plan::lists::{item, unchanged};
 use quorate_manifest::text::{count_text, plain};
@@ -84,6 +86,10 @@ fn notes(status: &Status, full: bool) -> Notes {
     }
     if let Some(cluster) = seen.cluster() {
         storage::note(&mut notes, topology, &cluster.data);
+        let kubernetes = topology.manifest.spec.kubernetes.as_ref();
+        notes
+            .warnings
+            .extend(policies::warning(kubernetes, cluster));
     }
     notes.warnings.extend(scaling::lines(&status.scaling));
     notes

@@ -2,7 +2,9 @@
 //!
 //! Field docs are what an editor shows. References between parts are by name.
 
+mod addon;
 mod budget;
+mod builtin;
 mod control_plane;
 mod data_set;
 mod distance;
@@ -10,6 +12,7 @@ mod egress;
 mod etcd;
 mod failover;
 mod firewall;
+mod host_settings;
 mod kubernetes;
 mod load_balancer;
 mod maintenance;
@@ -27,7 +30,9 @@ mod workload;
 mod workload_object;
 mod workload_source;
 
+pub use addon::*;
 pub use budget::*;
+pub use builtin::*;
 pub use control_plane::*;
 pub use data_set::*;
 pub use distance::*;
@@ -35,6 +40,7 @@ pub use egress::*;
 pub use etcd::*;
 pub use failover::*;
 pub use firewall::*;
+pub use host_settings::*;
 pub use kubernetes::*;
 pub use load_balancer::*;
 pub use maintenance::*;
@@ -174,6 +180,10 @@ pub struct Cluster {
     /// state lock. The state must be stored in a bucket.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub standbys: Option<Standbys>,
+    /// Kubernetes objects and Helm charts to install, in this order. Quorate waits until each is
+    /// ready. An add-on that you remove from this list stays in the cluster.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub addons: Vec<Addon>,
     /// The workloads that will run in the cluster, for simulation and planning.
     #[serde(default)]
     pub workloads: Vec<Workload>,
@@ -209,6 +219,18 @@ impl Cluster {
         let mut providers = self.providers.iter();
         let keeper = providers.find(|known| known.name == provider);
         keeper.is_none_or(|keeper| keeper.kind != ProviderKind::Rfc2136)
+    }
+
+    /// Whether a built-in add-on is turned on.
+    #[must_use]
+    pub fn has_builtin(&self, builtin: Builtin) -> bool {
+        let kubernetes = self.kubernetes.as_ref();
+        kubernetes.is_some_and(|it| it.builtin(builtin).is_some())
+    }
+
+    /// The built-in add-ons that are turned on, in the order of installation.
+    pub fn builtins(&self) -> impl Iterator<Item = Builtin> {
+        Builtin::ALL.into_iter().filter(|it| self.has_builtin(*it))
     }
 
     /// The namespaces that are always exempt from pod security: those of Kubernetes, the network

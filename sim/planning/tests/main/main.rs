@@ -2,6 +2,7 @@
 
 mod advice;
 mod availability;
+mod builtin_addons;
 mod changed_data;
 mod changed_fields;
 mod changes;

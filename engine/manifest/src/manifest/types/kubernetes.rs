@@ -1,6 +1,7 @@
 //! Kubernetes itself: its version, its addresses, where nodes get it from, and upgrades.
 
-use super::{ApiServer, Cni, ControlPlaneComponent, EtcdSettings};
+use super::builtin::{Builtin, BuiltinSettings};
+use super::{ApiServer, Cni, ControlPlaneComponent, EtcdSettings, ImageRegistry};
 use crate::units::{Cidr, Date};
 use ipnet::Ipv4Net;
 use schemars::JsonSchema;
@@ -18,6 +19,18 @@ pub struct Kubernetes {
     /// The network plugin.
     #[serde(default)]
     pub cni: Cni,
+    /// If set, even to `{}`, kube-router enforces NetworkPolicies. Calico and Cilium enforce them
+    /// without this field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub network_policy: Option<BuiltinSettings>,
+    /// If set, even to `{}`, the StorageClass `local-path` provides volumes on the system disks of
+    /// nodes. It is the default StorageClass, unless `storage` is set or the cluster has another.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub local_storage: Option<BuiltinSettings>,
+    /// If set, even to `{}`, metrics-server provides the metrics for `kubectl top` and for
+    /// HorizontalPodAutoscalers, and kubelets get serving certificates from the cluster's CA.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metrics_server: Option<BuiltinSettings>,
     /// The address range for pods.
     #[serde(default = "default_pod_cidr")]
     #[schemars(with = "Cidr")]
@@ -37,6 +50,9 @@ pub struct Kubernetes {
     /// The registry to use instead of `registry.k8s.io` for the images of Kubernetes components.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image_repository: Option<String>,
+    /// Mirrors and credentials for image registries, which containerd uses on all nodes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub registries: Vec<ImageRegistry>,
     /// Additional hostnames and addresses (Subject Alternative Names) for the API server
     /// certificates.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -72,6 +88,16 @@ pub struct Kubernetes {
 }
 
 impl Kubernetes {
+    /// The settings of a built-in add-on, if it is turned on.
+    #[must_use]
+    pub fn builtin(&self, builtin: Builtin) -> Option<&BuiltinSettings> {
+        match builtin {
+            Builtin::NetworkPolicy => self.network_policy.as_ref(),
+            Builtin::LocalStorage => self.local_storage.as_ref(),
+            Builtin::MetricsServer => self.metrics_server.as_ref(),
+        }
+    }
+
     /// The 35 of 1.35.2; none of what is no version of Kubernetes 1.
     #[must_use]
     pub fn minor(&self) -> Option<u32> {
