@@ -35,16 +35,24 @@ join_all() {
   for pid in "${pids[@]}"; do wait "$pid" || return 1; done
 }
 
+write_machines() {
+  MANIFEST=machines write_manifest COUNT_A=2 COUNT_B=2 COUNT_C=1 TYPE_A=2x2GiB TYPE_B=2x2GiB TYPE_C=2x2GiB \
+    IMAGE="$(ci/lab/images/kubernetes-rootfs)"
+}
+
+machines_prepared() {
+  check "machines from nothing" apply \
+    && check "machines prepared" everywhere prepare \
+    && check "a name for the API server" everywhere name_api \
+    && check "pods' networks routed" everywhere route_pods
+}
+
 # Sets `took` to the seconds from nothing until all nodes are ready.
 create_by_hand() {
   local begun
-  MANIFEST=machines write_manifest COUNT_A=2 COUNT_B=2 COUNT_C=1 TYPE_A=2x2GiB TYPE_B=2x2GiB TYPE_C=2x2GiB \
-    IMAGE="$(ci/lab/images/kubernetes-rootfs)"
+  write_machines
   begun=$EPOCHREALTIME
-  check "five machines from nothing" apply \
-    && check "machines prepared" everywhere prepare \
-    && check "a name for the API server" everywhere name_api \
-    && check "pods' networks routed" everywhere route_pods \
+  machines_prepared \
     && check "the first control plane" init \
     && check "two more, and two workers" join_all \
     && check "five nodes are ready" ready_since "$begun"

@@ -126,6 +126,7 @@ apiVersion: kubelet.config.k8s.io/v1beta1
 kind: KubeletConfiguration
 cgroupDriver: systemd
 failCgroupV1: false
+serverTLSBootstrap: ${SERVING_CERTIFICATES:-false}
 # Nothing can be pulled again, however full the host's disk is.
 imageGCHighThresholdPercent: 100
 imageGCLowThresholdPercent: 99
