@@ -130,7 +130,9 @@ fn left_addon(manifest: &Manifest, name: &str) -> String {
     let breaks = name == Builtin::MetricsServer.name()
         && !kubernetes.is_some_and(requests_serving_certificates);
     let warning = match breaks {
-        true => ", which stops working unless `spec.kubernetes.kubelet` enables `serverTLSBootstrap`",
+        true => {
+            ", which stops working unless `spec.kubernetes.kubelet` enables `serverTLSBootstrap`"
+        }
         false => "",
     };
     format!(
