@@ -12,14 +12,14 @@ persistence: { enabled: true, size: 1Gi }
 logs:
   access: { enabled: true, filePath: /data/access.log }
 
-# The CPU request is small, so that one client is enough to add a pod.
+# The CPU request and the target are small, so that one client is enough to add a pod.
 resources: { requests: { cpu: 20m, memory: 64Mi } }
 autoscaling:
   enabled: true
   minReplicas: 1
   maxReplicas: 2
   metrics:
-    - { type: Resource, resource: { name: cpu, target: { type: Utilization, averageUtilization: 80 } } }
+    - { type: Resource, resource: { name: cpu, target: { type: Utilization, averageUtilization: 25 } } }
 
 # Only pods with the label access=granted can connect.
 extraObjects:
