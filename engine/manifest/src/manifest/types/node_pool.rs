@@ -1,6 +1,6 @@
 //! Node pools: groups of equal nodes, and what these nodes do and can hold.
 
-use super::StaticHost;
+use super::{HostFile, StaticHost, SysctlValue};
 use crate::units::{Bytes, Cpu, Money};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -73,10 +73,26 @@ pub struct NodePool {
     /// Uses spot machines, which the provider may reclaim at any time.
     #[serde(default)]
     pub spot: bool,
-    /// Additional disks for new machines at AWS, Azure, Google Cloud and OpenStack. Longhorn uses
-    /// the first disk, and the others stay empty.
+    /// The size of the boot disk, such as `100Gi`. Changing it replaces the machines. At Hetzner
+    /// and DigitalOcean, the machine type determines the size, and this field changes no machine.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub system_disk: Option<Bytes>,
+    /// Additional disks for new machines at AWS, Azure, Google Cloud, Hetzner and OpenStack.
+    /// Longhorn uses the first disk, and the others stay empty.
     #[serde(default)]
     pub disks: Vec<Disk>,
+    /// Packages of the Linux distribution to install. A package that is removed from the list stays installed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub packages: Vec<String>,
+    /// Files to write on the machines. Removing an entry restores what was at its path before.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub files: Vec<HostFile>,
+    /// Kernel parameters, such as `vm.max_map_count: 262144`. Removing an entry restores the previous value.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub sysctls: BTreeMap<String, SysctlValue>,
+    /// Kernel modules to load. A module that is removed from the list stays loaded until the next reboot.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub kernel_modules: Vec<String>,
     /// The CPU and memory of each node, if Quorate does not know the machine type.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub capacity: Option<Resources>,
