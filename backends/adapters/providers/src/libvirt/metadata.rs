@@ -66,6 +66,7 @@ impl LibvirtMetadata {
             | Kind::FailoverAgent
             | Kind::Standby
             | Kind::RecordSet
+            | Kind::Addon
             | Kind::StoragePool
             | Kind::ClusterDns
             | Kind::StorageNode => panic!("libvirt has no {}", self.labels.kind),

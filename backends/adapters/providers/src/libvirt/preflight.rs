@@ -188,6 +188,7 @@ impl LibvirtAdapter {
                 | Kind::FailoverAgent
                 | Kind::Standby
                 | Kind::RecordSet
+                | Kind::Addon
                 | Kind::StoragePool
                 | Kind::ClusterDns
                 | Kind::StorageNode => Ok(()),
