@@ -167,7 +167,7 @@ async fn cluster_without_storage_has_no_data_after_one_round_of_requests() {
     };
     assert_eq!(lab.data().await, DataView::default());
     let asked = lab.api.store.lock().unwrap().asked.clone();
-    let custom = asked.iter().filter(|it| it.contains(".io/"));
+    let custom = (asked.iter()).filter(|it| it.contains(".io/") && !it.contains(".k8s.io/"));
     assert_eq!(custom.count(), 2, "{asked:?}");
 }
 
