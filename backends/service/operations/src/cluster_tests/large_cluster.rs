@@ -6,7 +6,7 @@ use super::{observe, serve};
 use quorate_fake_cluster::TestPki;
 use quorate_fake_cluster::large::{PODS_OF_NODE, PODS_OF_WORKLOAD, fill};
 use quorate_manifest::manifest::Manifest;
-use quorate_model::call::PodsView;
+use quorate_model::call::{MissingIdentity, PodsView};
 use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
 use quorate_model::resource::ResourceId;
@@ -56,6 +56,10 @@ async fn check_of_a_large_cluster_sees_all_pods() {
     let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
     cluster.nodes.retain(|node| node.control_plane);
     cluster.nodes.extend(view.nodes);
+    // The fake Nodes have no provider IDs, which a plan would add.
+    for node in &mut cluster.nodes {
+        node.missing = MissingIdentity::default();
+    }
     cluster.pods = view.pods;
     let scaled = with_workers(&json!({"autoscale": {"min": 1, "max": nodes}}));
     let begun = Instant::now();
