@@ -40,7 +40,7 @@ ln -s "$release"/bin/* /usr/local/bin/
 cp "$release"/cni/* /opt/cni/bin/
 pause=$(kubeadm config images list --kubernetes-version "${release##*/}" | grep /pause:)
 containerd config default | sed -e 's/SystemdCgroup = false/SystemdCgroup = true/' \
-  -e "s|^\( *sandbox = \).*|\1'$pause'|" >/etc/containerd/config.toml
+  -e "s|^\( *sandbox\(_image\)\? = \).*|\1'$pause'|" >/etc/containerd/config.toml
 cat >/etc/cni/net.d/10-pods.conflist <<JSON
 { "cniVersion": "0.4.0", "name": "pods", "plugins": [
   { "type": "bridge", "bridge": "cni0", "isGateway": true, "hairpinMode": true, "mtu": 1420,
