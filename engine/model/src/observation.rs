@@ -67,6 +67,9 @@ pub struct History {
     /// Add-ons that have failed, and are not tried again for now.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub failed_addons: BTreeMap<ResourceId, AddonFailure>,
+    /// The run in which the renewal of each kubelet serving certificate last failed.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub failed_renewals: BTreeMap<ResourceId, u32>,
     /// Resources that we have created and not removed since.
     #[serde(default)]
     #[serde(rename = "made")]

@@ -82,6 +82,8 @@ pub struct Engine {
     silent: UnreachableMachines,
     scaling: Scaling,
     addons: AddonAttempts,
+    /// The run in which the renewal of each kubelet serving certificate last failed.
+    failed_renewals: BTreeMap<ResourceId, u32>,
     /// Consecutive rounds that left something undone.
     rounds: u32,
     /// What the last round left undone.
@@ -129,6 +131,7 @@ impl Engine {
             silent: UnreachableMachines::default(),
             scaling: Scaling::default(),
             addons: AddonAttempts::default(),
+            failed_renewals: BTreeMap::new(),
             rounds: 0,
             undone: Vec::new(),
             cancelled: false,

@@ -214,6 +214,7 @@ impl Engine {
             lost: self.silent.lost(now, repair_timeout),
             revivals: self.silent.revivals(now, repair_timeout),
             refused_starts: self.silent.refused_starts(now),
+            failed_renewals: self.failed_renewals.clone(),
             failed_addons: self.addons.failed(now, self.task.mode),
             prepared,
             created: self.journal.created.clone(),

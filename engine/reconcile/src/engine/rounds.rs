@@ -27,6 +27,13 @@ impl Engine {
         self.silent
             .plan_ended(now, executor.plan(), summary, &self.task);
         self.scaling.plan_ended(now, summary);
+        let steps = executor.plan().steps.iter();
+        for step in steps.filter(|step| step.resource.is_kubelet_certificate()) {
+            if summary.failed.iter().any(|(it, _)| *it == step.title()) {
+                self.failed_renewals
+                    .insert(step.resource.clone(), self.journal.runs);
+            }
+        }
         // The next plan leaves failed add-ons out, so they do not use up the rounds of other changes.
         let failed_addons = self.addons.plan_ended(now, executor.plan(), summary);
         if summary.postponed || (failed_addons > 0 && failed_addons == summary.failed.len()) {

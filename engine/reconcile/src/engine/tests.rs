@@ -4,6 +4,7 @@ mod addons;
 mod adopt;
 mod first_firewalls;
 mod forget;
+mod kubelets;
 mod lifecycle;
 mod mismatch;
 mod removals;

@@ -39,6 +39,8 @@ impl PlanBuilder<'_> {
             }
             renewals.extend(renewal.map(|why| (node.id.kubelet_certificate(), why)));
         }
+        // The latest failures go last, or they would fill every plan.
+        renewals.sort_by_key(|(id, _)| self.observed.history.failed_renewals.get(id).copied());
         let mut last = None;
         for (at, (id, why)) in renewals.into_iter().enumerate() {
             if at >= MAX_RENEWALS {

@@ -1,0 +1,70 @@
+//! A whole run in which renewals of kubelet serving certificates fail.
+
+use super::{handle, task};
+use crate::engine::preview::journal_behind;
+use crate::engine::{Engine, Mode};
+use crate::seam::{Effect, EngineExit, Event};
+use quorate_manifest::time::Time;
+use quorate_model::call::{AdapterId, ApiError, Call, CertificateAge, ErrorClass, Reply, Verb};
+use quorate_model::fixtures::manifest;
+use quorate_model::graph::Desired;
+use quorate_model::observation::Observation;
+use quorate_model::topology::{Topology, TopologyInputs};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+#[test]
+fn failing_renewals_do_not_block_the_others() {
+    let mut manifest = manifest(&[
+        ("cp", "a", 1, &["control-plane"]),
+        ("w", "a", 24, &["worker"]),
+    ]);
+    let kubernetes = Arc::make_mut(&mut manifest).spec.kubernetes.as_mut();
+    let kubelet = &mut kubernetes.unwrap().kubelet;
+    kubelet.insert("serverTLSBootstrap".to_owned(), true.into());
+    let topology = Topology::resolve(&manifest, &TopologyInputs::default()).unwrap();
+    let mut observed = Observation::as_desired(&Desired::of(Arc::new(topology)));
+    for report in observed.machines.values_mut() {
+        report.as_mut().unwrap().kubelet_certificate = Some(CertificateAge::Due);
+    }
+    let mut engine = Engine::new(task(manifest, Mode::Apply), &[]);
+    engine.journal = journal_behind(&observed);
+    let mut tried = BTreeSet::new();
+    let mut respond = |call: &Call| match (&call.adapter, call.verb) {
+        (AdapterId::Provider(name), Verb::List) => {
+            observed.providers[&**name].clone().map(Reply::List)
+        }
+        (_, Verb::Probe) => observed.machines[&call.target.machine()]
+            .clone()
+            .map(Reply::Machine),
+        (_, Verb::Read) => Ok(Reply::Cluster(observed.cluster().unwrap().clone())),
+        _ => {
+            assert!(call.target.is_kubelet_certificate(), "{}", call.target);
+            tried.insert(call.target.clone());
+            Err(ApiError::new(ErrorClass::Invalid, "no request"))
+        }
+    };
+    let (mut now, mut events, mut wakes) =
+        (Time::ZERO, vec![Event::Start], BTreeSet::<Time>::new());
+    for _ in 0..10_000 {
+        if events.is_empty() {
+            now = now.max(wakes.pop_first().expect("it waits for something"));
+        }
+        for effect in handle(&mut engine, now, events.pop().unwrap_or(Event::Wake)) {
+            match effect {
+                Effect::Call { id, call, .. } => {
+                    let outcome = respond(&call);
+                    events.push(Event::Answer { call: id, outcome });
+                }
+                Effect::WakeAt(at) => wakes.extend([at]),
+                Effect::Record(_) | Effect::Notify(_) => {}
+                Effect::Done(exit) => {
+                    assert!(matches!(exit, EngineExit::Incomplete(_)), "{exit:?}");
+                    assert_eq!(tried.len(), 25);
+                    return;
+                }
+            }
+        }
+    }
+    panic!("the engine does not end");
+}
