@@ -334,3 +334,20 @@ fn schema_has_id_and_title() {
     assert_eq!(schema["description"], "A document of the tests.");
     assert_eq!(schema["properties"]["name"]["type"], "string");
 }
+
+#[test]
+fn boolean_for_a_builtin_addon_gets_advice_that_works() {
+    type Fields = BTreeMap<String, BTreeMap<String, Option<crate::manifest::BuiltinSettings>>>;
+    let parse = |line: &str| read::<Fields>(format!("kubernetes:\n  {line}\n").as_bytes(), &[]);
+    for (value, advice, is_on) in [
+        ("true", "networkPolicy: {}", true),
+        ("enabled", "networkPolicy: {}", true),
+        ("false", "networkPolicy: null", false),
+        ("off", "networkPolicy: null", false),
+    ] {
+        let found = parse(&format!("networkPolicy: {value}")).unwrap_err();
+        assert_eq!(found[0].finding.fix.split('`').nth(1), Some(advice));
+        let fields = parse(advice).unwrap().value;
+        assert_eq!(fields["kubernetes"].values().any(Option::is_some), is_on);
+    }
+}

@@ -6,6 +6,9 @@ use crate::document::alternatives::{ResolvedSchema, accepts, join_with_or, json_
 use crate::document::schema::SchemaKeywords;
 use crate::yaml::{YamlNode, YamlScalar, YamlStyle, YamlValue, quote};
 
+/// The schema keyword of settings whose presence turns a feature on.
+const ENABLED_IF_SET: &str = "x-enabled-if-set";
+
 impl<'s> SchemaValidator<'s> {
     /// Reports a mapping that is none of several kinds of object, where it can be said why.
     pub(super) fn no_alternative(
@@ -100,7 +103,11 @@ impl<'s> SchemaValidator<'s> {
         let takes = |kind: &str| all.iter().any(|plain| accepts(plain.schema, kind));
         // Quotes do not give a number the unit that it lacks.
         let has_form = all.iter().any(|it| it.schema.keyword("examples").is_some());
+        let is_switch = all
+            .iter()
+            .any(|it| it.schema.keyword(ENABLED_IF_SET).is_some());
         let fix = match json_type(node) {
+            _ if is_switch => switch_fix(place, text),
             "null" => format!("write {expected}, or remove the field"),
             "integer" | "number" | "boolean" if takes("string") && !has_form => {
                 format!("put it in quotes: \"{}\"", text.trim())
@@ -124,6 +131,17 @@ impl<'s> SchemaValidator<'s> {
         };
         let message = format!("{here}; expected {expected}");
         self.error("wrong-type", place, message, fix);
+    }
+}
+
+/// How to turn a feature on or off. Unlike a missing field, `null` also overrides a file that this one extends.
+fn switch_fix(place: &YamlLocation, text: &str) -> String {
+    let path = place.path.to_string();
+    let field = path.rsplit('.').next().unwrap_or_default();
+    match boolean_for_word(text) {
+        Some("`true`") => format!("write `{field}: {{}}` to turn it on"),
+        Some(_) => format!("write `{field}: null` to leave it out"),
+        None => format!("write `{field}: {{}}` to turn it on, or `{field}: null` to leave it out"),
     }
 }
 

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 /// The settings of a built-in add-on. `{}` turns it on with the defaults.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+#[schemars(extend("x-enabled-if-set" = true))]
 pub struct BuiltinSettings {
     /// The path of the add-on's installation manifest. Defaults to the upstream manifest of a
     /// release that is known to work.
