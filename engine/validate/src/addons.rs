@@ -45,7 +45,8 @@ fn invalid_fields(path: &Path, addon: &Addon) -> Option<Finding> {
                 .fix("choose another name"),
         );
     }
-    let has_settings = !addon.values.is_empty() || !addon.values_files.is_empty() || addon.prune;
+    let has_settings =
+        !addon.values.is_empty() || !addon.values_files.is_empty() || addon.prune || addon.adopt;
     let (message, fix) = match (addon.files.is_empty(), &addon.chart) {
         (true, None) => (
             "this add-on has nothing to install",
@@ -56,7 +57,7 @@ fn invalid_fields(path: &Path, addon: &Addon) -> Option<Finding> {
             "split it into two add-ons",
         ),
         (false, None) if has_settings => (
-            "`values`, `valuesFiles` and `prune` apply only to a chart",
+            "`values`, `valuesFiles`, `prune` and `adopt` apply only to a chart",
             "remove these fields",
         ),
         _ => return None,

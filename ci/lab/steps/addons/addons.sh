@@ -41,6 +41,11 @@ apiVersion: batch/v1
 kind: Job
 metadata: {name: seed}
 spec: {template: {spec: $(own_pod Never 'sleep 3')}}
+---
+apiVersion: batch/v1
+kind: Job
+metadata: {name: brief}
+spec: {ttlSecondsAfterFinished: 0, template: {spec: $(own_pod Never 'exit 0')}}
 END
 }
 
@@ -114,6 +119,16 @@ own_interrupted() {
   says 'pending-upgrade$' own_revisions && apply && says 'failed deployed$' own_revisions
 }
 
+# Without its label, the release is like one that the user has installed.
+own_adopted() {
+  local before
+  before=$(own_revisions)
+  own label secrets --selector owner=helm quorate.dev/revision- && edit_manifest '.spec.addons[1].values.migrate = false' \
+    && says 'adopt: true' apply && says "^$before\$" own_revisions \
+    && edit_manifest '.spec.addons[1].adopt = true' && apply \
+    && edit_manifest '.spec.addons[1] |= del(.adopt, .values.migrate)' && apply
+}
+
 own_secret_is_not_stored() {
   grep --recursive --files-with-matches "$OWN_SECRET" "$STATE"* "$LAB/own/refused.log"
   [ $? = 1 ]
@@ -134,6 +149,7 @@ step_addons() {
     check "prune deletes a ConfigMap and keeps a claim" own_pruned
     check "a refused object is named, and the earlier files are applied again" own_refused
     check "an apply that is killed during a hook is continued" own_interrupted
+    check "a release of the user is taken over only with adopt" own_adopted
     check "no secret of an add-on is in the state or in an error" own_secret_is_not_stored
     check "add-ons that leave the manifest stay" own_removed
   fi

@@ -27,6 +27,9 @@ pub(super) struct AddonMark {
     pub(super) applied: Option<u64>,
     /// The objects that were not ready yet.
     pub(super) waiting: Vec<AwaitedObject>,
+    /// The custom resources that did not report whether they are ready.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) unverified: Vec<ObjectId>,
     pub(super) objects: Vec<ObjectId>,
     /// The objects that the add-on no longer has.
     pub(super) left: Vec<ObjectId>,

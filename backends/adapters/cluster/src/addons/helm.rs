@@ -102,6 +102,14 @@ impl HelmRelease {
     pub(super) async fn install(&self, client: &Client) -> Result<Vec<Value>, ApiError> {
         let revisions = live_revisions(client, &self.addon).await?;
         if let Some(last) = revisions.last() {
+            if !last.is_managed() && !self.addon.adopt {
+                let (name, namespace) = (&self.addon.name, self.addon.namespace());
+                return Err(invalid(format!(
+                    "the Helm release {namespace}/{name} was not installed by Quorate, and an upgrade would \
+                     reset its values; to take it over, add the output of `helm get values {name} --namespace \
+                     {namespace} --output yaml` to `valuesFiles` and set `adopt: true`, or else rename the add-on"
+                )));
+            }
             last.close_interrupted(client, &self.addon).await?;
             let next = self.upgrade("--dry-run=server").await?;
             let chart = &last.release["chart"]["metadata"]["name"];

@@ -6,7 +6,7 @@ use super::addon_mark::{AddonMark, AwaitedObject};
 use super::apply::{FIELD_MANAGER, ObjectClient};
 use super::builtin;
 use super::helm::HelmRelease;
-use super::readiness::{Readiness, readiness};
+use super::readiness::{Readiness, expired_result, readiness};
 use super::rollout::{Rollout, RolloutContent};
 use crate::ClusterAccess;
 use crate::access::PublicAddresses;
@@ -14,7 +14,7 @@ use kube::Client;
 use quorate_hosts::JobRunner;
 use quorate_kubernetes::{HelmInput, whole_objects};
 use quorate_manifest::manifest::{Addon, AddonContent, Builtin};
-use quorate_manifest::text::plain;
+use quorate_manifest::text::{list_names, plain};
 use quorate_model::call::{ApiError, CallResult, ErrorClass, Reply};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -129,19 +129,21 @@ async fn await_objects(
     mut mark: AddonMark,
     deadline: Instant,
 ) -> CallResult {
-    let (mut api, mut notes) = (ObjectClient::new(client), Vec::new());
+    let mut api = ObjectClient::new(client);
+    let record = format!("the ConfigMap kube-system/quorate-addon-{name}");
     let mut result = Ok(());
     while result.is_ok()
         && let Some(AwaitedObject { id, expires }) = mark.waiting.first().cloned()
     {
         let state = match api.get(&id).await? {
             Some(object) => readiness(client, &id, &object).await?,
-            None if expires => {
-                notes.push(plain(&format!(
-                    "{id} has expired, so its result is unknown"
-                )));
-                Readiness::Ready
-            }
+            // It has run, so only the user may start it again. Its last event can still be on its way.
+            None if expires => expired_result(client, &id).await?.unwrap_or_else(|| {
+                Readiness::Waiting(format!(
+                    "no longer exists, and its result is unknown; remove it from the add-on, or delete \
+                     {record} to run it again"
+                ))
+            }),
             None => {
                 mark.applied = None;
                 Readiness::Waiting("was deleted before it became ready".to_owned())
@@ -149,6 +151,7 @@ async fn await_objects(
         };
         match state {
             Readiness::Ready => drop(mark.waiting.remove(0)),
+            Readiness::Unreported => mark.unverified.push(mark.waiting.remove(0).id),
             Readiness::Waiting(_)
                 if mark.applied.is_some() && Instant::now() + READY_POLL < deadline =>
             {
@@ -157,22 +160,37 @@ async fn await_objects(
             Readiness::Waiting(why) => {
                 result = Err(ApiError::new(ErrorClass::Busy, format!("{id} {why}")))
             }
+            Readiness::Failed(why) if expires => {
+                result = Err(invalid(format!(
+                    "{id} {why}; to run it again, delete it if it exists, and {record}"
+                )));
+            }
             Readiness::Failed(why) => {
-                // Its expiry must not turn a known failure into a success.
-                mark.waiting[0].expires = false;
                 result = Err(invalid(format!("{id} {why}; delete it to run it again")));
             }
         }
     }
     mark.write(client, name).await?;
     result?;
+    Ok(Reply::Done.with_notes(notes(&mark)))
+}
+
+/// What the user has to know about an add-on that is installed.
+fn notes(mark: &AddonMark) -> Vec<String> {
+    let mut notes = Vec::new();
+    if !mark.unverified.is_empty() {
+        let names = list_names(&mark.unverified.iter().map(ToString::to_string).collect());
+        notes.push(plain(&format!(
+            "readiness is unknown, because there is no Ready condition: {names}"
+        )));
+    }
     let left = |id| {
         plain(&format!(
             "{id} is no longer part of the add-on, and stays in the cluster"
         ))
     };
     notes.extend(mark.left.iter().map(left));
-    Ok(Reply::Done.with_notes(notes))
+    notes
 }
 
 /// Makes an error one line without the objects and values that an API server quotes, which can be secret.

@@ -2,7 +2,7 @@
 
 use super::apply::REQUEST_TIMEOUT;
 use crate::api::{Pages, node_ready, with_timeout};
-use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::api::core::v1::{Event, Pod};
 use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt as _};
 use quorate_kubernetes::ObjectId;
@@ -12,6 +12,8 @@ use serde_json::{Value, json};
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Readiness {
     Ready,
+    /// It has no `Ready` condition. Many kinds never get one, so kstatus does not wait for it either.
+    Unreported,
     Waiting(String),
     /// Waiting does not help.
     Failed(String),
@@ -67,6 +69,40 @@ pub(super) async fn readiness(
         Some(cause) => format!("{why} ({cause})"),
         None => why,
     }))
+}
+
+/// The result of a Job that no longer exists, from its events, which outlive it. None if they do not tell.
+pub(super) async fn expired_result(
+    client: &Client,
+    id: &ObjectId,
+) -> Result<Option<Readiness>, ApiError> {
+    let fields = format!(
+        "involvedObject.kind={},involvedObject.name={}",
+        id.kind, id.name
+    );
+    let params = ListParams::default().fields(&fields);
+    let api: Api<Event> = Api::namespaced(client.clone(), &id.namespace);
+    let events = with_timeout(REQUEST_TIMEOUT, false, api.list(&params)).await?;
+    Ok(by_events(&events.items))
+}
+
+fn by_events(events: &[Event]) -> Option<Readiness> {
+    // Earlier Jobs may have had the same name.
+    let newest = events
+        .iter()
+        .max_by_key(|it| it.metadata.creation_timestamp.as_ref())?;
+    events
+        .iter()
+        .filter(|it| it.involved_object.uid == newest.involved_object.uid)
+        .find_map(|it| match it.reason.as_deref()? {
+            "Completed" => Some(Readiness::Ready),
+            why @ ("BackoffLimitExceeded"
+            | "DeadlineExceeded"
+            | "PodFailurePolicy"
+            | "FailedIndexes"
+            | "MaxFailedIndexesExceeded") => Some(Readiness::Failed(format!("has failed ({why})"))),
+            _ => None,
+        })
 }
 
 fn text(value: &Value) -> &str {
@@ -125,8 +161,15 @@ fn by_status(id: &ObjectId, object: &Value) -> Readiness {
         ("batch", "Job") => needs("Complete"),
         ("apiextensions.k8s.io", _) => needs("Established"),
         ("apiregistration.k8s.io", _) => needs("Available"),
+        // Not `Failed`, whose remedy is to delete the object: this one may stand for a database.
+        _ if holds(object, "Stalled") => {
+            Readiness::Waiting(format!("is stalled{}", reason("Stalled")))
+        }
+        _ if holds(object, "Reconciling") => {
+            Readiness::Waiting(format!("is being reconciled{}", reason("Reconciling")))
+        }
         _ if condition(object, "Ready").is_some() => needs("Ready"),
-        _ => Readiness::Ready,
+        _ => Readiness::Unreported,
     }
 }
 
@@ -217,7 +260,8 @@ mod tests {
                 json!({"observedGeneration": -1}),
                 false,
             ),
-            ("example.com/v1", "Route", json!({}), true),
+            ("example.com/v1", "Database", with("Ready", "True"), true),
+            ("example.com/v1", "Route", json!({}), false),
         ] {
             let object = json!({"apiVersion": version, "kind": kind, "metadata": {"generation": 2}, "status": status});
             let id = ObjectId::of(&object, "default");
@@ -227,6 +271,15 @@ mod tests {
                 is_ready,
                 "{object}"
             );
+        }
+    }
+
+    #[test]
+    fn a_custom_resource_waits_for_the_conditions_of_kstatus() {
+        for name in ["Stalled", "Reconciling"] {
+            let object = json!({"apiVersion": "example.com/v1", "status": {"conditions": [{"type": name, "status": "True"}]}});
+            let state = by_status(&ObjectId::of(&object, "default"), &object);
+            assert!(matches!(state, Readiness::Waiting(_)), "{name}");
         }
     }
 

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// A custom resource without a `Ready` condition counts as ready, so its controller gets this long to add one.
+/// A custom resource without a `Ready` condition is not waited for, so its controller gets this long to add one.
 const FIRST_STATUS: Duration = Duration::from_secs(5);
 
 pub(super) enum RolloutContent {
@@ -66,6 +66,9 @@ impl Rollout {
             .map(awaited)
             .filter(|it| is_awaited(&it.id))
             .collect();
+        // The controller of a custom resource may be one of the workloads.
+        mark.waiting.sort_by_key(|it| is_custom(&it.id));
+        mark.unverified.clear();
         if mark.objects.iter().any(is_custom) {
             sleep(FIRST_STATUS).await;
         }

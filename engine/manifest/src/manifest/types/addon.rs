@@ -33,6 +33,10 @@ pub struct Addon {
     /// hold data. By default, they all stay in the cluster.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub prune: bool,
+    /// If `true`, Quorate takes over a Helm release of the same name and chart that it did not
+    /// install, and replaces all its values with those of this add-on. By default, it refuses.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub adopt: bool,
     /// The digest of everything that is installed. It is set when the files are read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]

@@ -90,13 +90,23 @@ impl Fixture {
         let text = object("v1", "ConfigMap", "old") + &object("v1", "Namespace", "shop");
         let stored = json!({"version": 2, "info": {"status": "pending-upgrade"}, "manifest": text});
         let labels = json!({"owner": "helm", "name": "shop", STARTED: started});
-        let secret = json!({"metadata": {"name": "release", "labels": labels}, "data": {"release": encoded(&stored)}});
+        self.upgrade_from(&stored, &labels, Addon { prune, ..addon() })
+            .await
+    }
+
+    async fn upgrade_from(
+        &self,
+        stored: &Value,
+        labels: &Value,
+        addon: Addon,
+    ) -> Result<Vec<Value>, ApiError> {
+        let secret = json!({"metadata": {"name": "release", "labels": labels}, "data": {"release": encoded(stored)}});
         self.api.put(
             "/api/v1/namespaces/shop/secrets",
             json!({"metadata": {}, "items": [secret]}),
         );
         self.api.put(RELEASE, secret);
-        let (addon, files) = (Addon { prune, ..addon() }, AddonFiles::default());
+        let files = AddonFiles::default();
         let api = self.access.local_api(&self.addresses).await?;
         let input = HelmInput::of(&addon, &HelmChart::default(), &files);
         let mut release = HelmRelease::prepare(&addon, input, api).unwrap();
@@ -184,6 +194,67 @@ async fn helm_keeps_objects_and_continues_only_its_own_interrupted_upgrade() {
     assert!(is_kept("/api/v1/namespaces/shop") && !is_kept(OLD));
     it.upgrade("2", false).await.unwrap();
     assert!(is_kept(OLD));
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn a_release_of_the_user_is_upgraded_only_with_adopt() {
+    if !TestPki::is_available() {
+        return;
+    }
+    let it = Fixture::new().await;
+    let stored = json!({"version": 2, "info": {"status": "deployed"}});
+    let mut labels = json!({"owner": "helm", "name": "shop"});
+    let refused = it.upgrade_from(&stored, &labels, addon()).await;
+    assert!(refused.unwrap_err().detail.contains("`adopt: true`"));
+    let adopting = Addon {
+        adopt: true,
+        ..addon()
+    };
+    it.upgrade_from(&stored, &labels, adopting).await.unwrap();
+    labels[STARTED] = json!("1");
+    it.upgrade_from(&stored, &labels, addon()).await.unwrap();
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn an_expired_job_needs_a_result_and_is_not_run_again() {
+    if !TestPki::is_available() {
+        return;
+    }
+    let mut it = Fixture::new().await;
+    let job = format!(
+        "{}spec: {{ttlSecondsAfterFinished: 0}}\n",
+        object("batch/v1", "Job", "seed")
+    );
+    it.install(1, Some(&job)).await.unwrap_err();
+    it.api.store.lock().unwrap().objects.remove(JOB).unwrap();
+    let event = |year: &str, reason: &str| {
+        json!({"metadata": {"creationTimestamp": format!("{year}-01-01T00:00:00Z")},
+            "involvedObject": {"uid": year}, "reason": reason})
+    };
+    for (reason, class) in [
+        ("SuccessfulCreate", Some(ErrorClass::Busy)),
+        ("BackoffLimitExceeded", Some(ErrorClass::Invalid)),
+        ("Completed", None),
+    ] {
+        let items = [event("2020", "Completed"), event("2021", reason)];
+        it.api.put(
+            "/api/v1/namespaces/shop/events",
+            json!({"metadata": {}, "items": items}),
+        );
+        let error = it.install(1, Some(&job)).await.err();
+        assert_eq!(error.map(|it| it.class), class, "{reason}");
+        assert!(it.api.get(JOB).is_none());
+    }
+}
+
+#[test]
+fn unknown_readiness_from_an_earlier_call_is_reported() {
+    let id =
+        json!({"apiVersion": "example.com/v1", "kind": "Route", "namespace": "shop", "name": "a"});
+    let mark: AddonMark = serde_json::from_value(json!({"unverified": [id]})).unwrap();
+    assert!(notes(&mark)[0].ends_with("no Ready condition: Route shop/a"));
 }
 
 #[test]
