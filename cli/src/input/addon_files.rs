@@ -6,6 +6,7 @@ use super::paths::below;
 use quorate_kubernetes::{ObjectId, ReadError, whole_objects};
 use quorate_manifest::diagnostic::{Finding, Path as Place};
 use quorate_manifest::manifest::{Addon, AddonContent, AddonFile, AddonFiles, Manifest};
+use quorate_model::graph::builtin::release_file;
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use std::path::{Path, PathBuf};
@@ -80,11 +81,38 @@ fn read_addon(addon: &mut Addon, folder: &Path) -> Result<(), AddonFilesError> {
     Ok(())
 }
 
+/// Gives each built-in add-on that names a file the digest of that file.
+pub(super) fn digest_builtins(manifest: &mut Manifest) {
+    let Some(it) = &mut manifest.spec.kubernetes else {
+        return;
+    };
+    let all = [
+        &mut it.network_policy,
+        &mut it.local_storage,
+        &mut it.metrics_server,
+    ];
+    for settings in all.into_iter().flatten() {
+        settings.digest = settings.manifest.as_deref().and_then(file_digest);
+        settings.unreadable = settings.manifest.is_some() && settings.digest.is_none();
+    }
+}
+
+fn file_digest(path: &str) -> Option<String> {
+    let path = Path::new(path);
+    if !path.is_file() {
+        return None;
+    }
+    let (_, bytes) = bytes_up_to(path, ALL_BYTES).ok()?;
+    Some(format!("{:x}", Sha256::digest(bytes))[..16].to_owned())
+}
+
 /// A text that changes whenever a file of an add-on does.
 pub(super) fn digests(manifest: &Manifest, folder: &Path) -> String {
     let addons = manifest.spec.addons.iter();
+    let builtins = manifest.spec.builtins();
     addons
         .filter_map(|it| Some(digest(it, &files_of(it, folder).ok()?)))
+        .chain(builtins.filter_map(|it| file_digest(release_file(manifest, it)?)))
         .collect()
 }
 
@@ -189,6 +217,44 @@ mod tests {
     const HEAD: &str = "apiVersion: quorate.dev/v1\nkind: Cluster\nmetadata: {name: shop}\nextends: base/all.yaml\n";
     const WEB: &str = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\n\
         spec: {template: {spec: {containers: [{name: a, image: hunter2}]}}}\n";
+
+    #[test]
+    fn an_edit_of_the_file_of_a_builtin_addon_is_a_change() {
+        use quorate_manifest::manifest::Builtin;
+        use quorate_model::graph::builtin::inputs;
+        let folder = tempfile::tempdir().unwrap();
+        let [file, release] = ["shop.yaml", "release.yaml"].map(|it| folder.path().join(it));
+        let field = format!("1.34.3, localStorage: {{manifest: {}}}", json!(release));
+        let spec = BASE
+            .split_once("  addons")
+            .unwrap()
+            .0
+            .replace("1.34.3", &field);
+        std::fs::write(&file, HEAD.replace("extends: base/all.yaml", &spec)).unwrap();
+        let read = || {
+            let data = MeasuredData::default();
+            let found = input::manifest(&file, None, &data, ManifestPurpose::Build);
+            found.ok().map(|it| it.manifest).unwrap()
+        };
+        assert!(
+            read()
+                .spec
+                .kubernetes
+                .unwrap()
+                .local_storage
+                .unwrap()
+                .unreadable
+        );
+        let [before, after] = ["a", "b"].map(|text| {
+            std::fs::write(&release, text).unwrap();
+            (
+                inputs(&read(), Builtin::LocalStorage),
+                input::all_bytes(&file, None),
+            )
+        });
+        assert_ne!(before.0, after.0);
+        assert_ne!(before.1, after.1);
+    }
 
     #[test]
     fn addons_are_digested_and_simulated_but_never_stored() {

@@ -66,7 +66,8 @@ pub(crate) fn all_bytes(file: &Path, cluster: Option<&str>) -> Option<Vec<u8>> {
     let (name, mut bytes) = read(file).ok()?;
     // The service asks every second, and most manifests have no need to be parsed for it.
     let text = String::from_utf8_lossy(&bytes);
-    if text.contains("extends") || text.contains("addons") {
+    let fields = ["extends", "addons", "manifest:", "\"manifest\""];
+    if fields.iter().any(|it| text.contains(it)) {
         let (loaded, bases) = load_files(&name, &bytes, cluster);
         if let Some(manifest) = &loaded.manifest {
             bytes.extend(digests(manifest, &directory(file)).bytes());

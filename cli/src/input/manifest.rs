@@ -1,6 +1,6 @@
 //! Parses and validates a manifest.
 
-use super::addon_files::read_addons;
+use super::addon_files::{digest_builtins, read_addons};
 use super::addon_workloads::addon_objects;
 use super::bases::load_files;
 use super::object_files::{IncludedFile, include, read_all};
@@ -93,6 +93,9 @@ fn read_named_files(
     purpose: ManifestPurpose,
     findings: &mut Vec<Finding>,
 ) -> Vec<IncludedFile> {
+    if purpose != ManifestPurpose::Try {
+        digest_builtins(manifest);
+    }
     let unusable = read_addons(manifest, folder);
     if purpose == ManifestPurpose::Build {
         // Only the add-on's own step fails, so that repairs continue.

@@ -105,5 +105,8 @@ pub fn release(manifest: &Manifest, builtin: Builtin) -> String {
 #[must_use]
 pub fn inputs(manifest: &Manifest, builtin: Builtin) -> String {
     let config = serde_json::json!(BuiltinConfig::of(manifest, builtin));
-    format!("{} {config}", release(manifest, builtin))
+    let kubernetes = manifest.spec.kubernetes.as_ref();
+    let digest = kubernetes.and_then(|it| it.builtin(builtin)?.digest.as_deref());
+    let digest = digest.unwrap_or_default();
+    format!("{} {config}{digest}", release(manifest, builtin))
 }

@@ -26,7 +26,9 @@ impl PlanBuilder<'_> {
                 Some(None) => (Verb::Update, format!("not ready yet ({summary})")),
                 None => (Verb::Create, summary.clone()),
             };
-            if let Some(reason) = self.addon_obstacle(id, fingerprint) {
+            // As a step, it would fail the preflight checks, and with them all repairs.
+            let unreadable = unreadable_file(self.desired, addon).filter(|_| verb == Verb::Update);
+            if let Some(reason) = unreadable.or_else(|| self.addon_obstacle(id, fingerprint)) {
                 self.draft.block(id, reason);
                 continue;
             }
@@ -64,6 +66,16 @@ impl PlanBuilder<'_> {
         let name = blocked.find(|it| needs.contains(it))?.addon_name()?;
         Some(format!("the add-on {name} must be ready first"))
     }
+}
+
+/// Why it is unknown whether the file of a built-in add-on has changed.
+fn unreadable_file(desired: &Desired, addon: &AddonSpec) -> Option<String> {
+    let kubernetes = desired.topology.manifest.spec.kubernetes.as_ref()?;
+    let settings = kubernetes.builtin(addon.builtin?)?;
+    let file = settings.manifest.as_ref().filter(|_| settings.unreadable)?;
+    Some(format!(
+        "{file} cannot be read; relative paths start at the current directory"
+    ))
 }
 
 /// The desired add-ons, each after those that it needs.

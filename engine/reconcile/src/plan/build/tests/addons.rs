@@ -120,3 +120,16 @@ fn check_refuses_careless_steps_of_addons() {
         steps.push(other);
     });
 }
+
+#[test]
+fn installed_builtin_addon_with_an_unreadable_file_is_blocked() {
+    let mut manifest = with_addons();
+    let observed = built(&manifest);
+    let kubernetes = manifest.spec.kubernetes.as_mut().unwrap();
+    let settings = kubernetes.local_storage.as_mut().unwrap();
+    settings.manifest = Some("gone.yaml".to_owned());
+    settings.unreadable = true;
+    let plan = planned(&manifest, &observed);
+    assert_eq!(titles(&plan), [""; 0]);
+    assert!(plan.held[0].reason.contains("gone.yaml cannot be read"));
+}
