@@ -2,6 +2,7 @@
 
 mod by_node;
 mod consequences;
+pub(crate) mod disks;
 mod dot;
 mod json;
 pub(crate) mod lists;
@@ -46,6 +47,8 @@ struct ShownPlan {
     certificates: Option<CertificateReport>,
     /// Pools whose new machines do not get the disks of the manifest.
     diskless: Vec<String>,
+    /// Disks that existing machines lack, or that have outlived their machines.
+    disk_warnings: Vec<String>,
     /// Providers that this version can only plan and simulate.
     without_adapter: Vec<String>,
 }
@@ -116,6 +119,7 @@ impl ShownPlan {
             source,
             consequences: Consequences::explain(&mut plan, manifest, former, observed),
             diskless: unsupported_disks(manifest, source, &plan),
+            disk_warnings: disks::warnings(manifest, observed),
             without_adapter: without_adapter(manifest),
             certificates: observed.certificates(),
             plan,

@@ -15,6 +15,7 @@ mod text;
 use crate::args::{LiveArgs, StatusArgs as Args};
 use crate::exit::Exit;
 use crate::live::{context_of, fail, until_stopped};
+use crate::plan::disks;
 use crate::read_manifest::read_manifest_and_warnings;
 use crate::terminal;
 use quorate_manifest::manifest::Manifest;
@@ -115,6 +116,7 @@ impl Status {
             "steps": self.plan.steps.len(), "held": self.plan.held, "mesh": self.mesh,
             "data": self.plan.data_tolerance, "autoscaler": self.scaling,
             "certificates": certificates::views(&self.seen), "observation": self.seen,
+            "disk_warnings": disks::warnings(&self.desired.topology.manifest, &self.seen),
         })
     }
 }

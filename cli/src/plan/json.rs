@@ -43,6 +43,9 @@ struct PlanJson<'a> {
     kept: &'a [BlockedResource],
     /// Providers that this version can only plan and simulate.
     without_adapter: &'a [String],
+    /// Disks that existing machines lack, or that have outlived their machines.
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    disk_warnings: &'a [String],
     totals: TotalsJson,
 }
 
@@ -121,6 +124,7 @@ pub(super) fn json(planned: &ShownPlan) -> String {
         later: &plan.later,
         kept: &plan.kept,
         without_adapter: &planned.without_adapter,
+        disk_warnings: &planned.disk_warnings,
         totals: TotalsJson {
             steps: plan.steps.len(),
             by_verb: totals.by_verb,

@@ -75,6 +75,7 @@ pub(super) fn planned() -> ShownPlan {
         plan,
         certificates: None,
         diskless: Vec::new(),
+        disk_warnings: Vec::new(),
         without_adapter: Vec::new(),
     }
 }
@@ -142,6 +143,7 @@ pub(super) fn long(steps: u32) -> ShownPlan {
         plan,
         certificates: None,
         diskless: Vec::new(),
+        disk_warnings: Vec::new(),
         without_adapter: Vec::new(),
     }
 }

@@ -104,6 +104,8 @@ fn obstacles(planned: &ShownPlan) -> Vec<String> {
             planned.without_adapter.join(", ")
         ));
     }
+    let disks = planned.disk_warnings.iter();
+    lines.extend(disks.map(|it| format!("Warning: {it}")));
     if !planned.diskless.is_empty() {
         lines.push(format!(
             "This version cannot add `disks` at the providers of these node pools: {}. Longhorn \

@@ -180,7 +180,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         unless_missing(self.api.get_as(path, &[], Some(field)).await)
     }
 
-    async fn send_change(&self, change: &ApiChange) -> Result<(), ApiError> {
+    pub(crate) async fn send_change(&self, change: &ApiChange) -> Result<(), ApiError> {
         let response = V::send_change(self, change).await?;
         self.check_actions(&response)
     }
@@ -204,7 +204,7 @@ impl<V: VendorApi> CloudAdapter<V> {
             Verb::Await if known => self.read(kind, id).await,
             Verb::Create if known => self.create(call).await,
             Verb::Update if known => self.update(call).await,
-            Verb::Delete if known => self.delete(kind, id).await,
+            Verb::Delete if known => self.delete(call).await,
             Verb::Start | Verb::Restart if kind == Kind::Machine => {
                 self.switch(call.verb, id).await
             }

@@ -28,7 +28,7 @@ use crate::cloud::{
 use ipnet::Ipv4Net;
 use quorate_adapter_contract::labels::OwnershipLabels;
 use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance, labels};
-use quorate_model::call::{ApiError, IdempotencyKey};
+use quorate_model::call::{ApiError, Call, ProviderResource};
 use quorate_model::resource::{Resource, ResourceId};
 use quorate_vendor_http::hetzner::{DIALECT, ENDPOINT, failed_action, token};
 use quorate_vendor_http::http::{
@@ -103,17 +103,30 @@ impl VendorApi for HetznerApi {
         object: &CloudObject,
     ) -> Result<Value, ApiError> {
         if *of == VOLUMES {
-            volumes::check_unused(object)?;
+            return volumes::check_gone(cloud, object)
+                .await
+                .map(|()| Value::Null);
         }
         cloud.delete_by_id(of, object).await
     }
 
-    async fn delete_disks(
+    fn show_disks(
+        extras: &[(ApiCollection, CloudObject)],
+        listed: &mut [ProviderResource],
+    ) -> Result<(), FieldError> {
+        volumes::show(extras, listed)
+    }
+
+    async fn mark_disks(
         cloud: &CloudAdapter<Self>,
-        machine: &ResourceId,
-        creation: Option<IdempotencyKey>,
+        server: &CloudObject,
+        call: &Call,
     ) -> Result<(), ApiError> {
-        volumes::delete(cloud, machine, creation).await
+        volumes::mark(cloud, server, call).await
+    }
+
+    async fn delete_disks(cloud: &CloudAdapter<Self>, call: &Call) -> Result<(), ApiError> {
+        volumes::delete(cloud, call).await
     }
 
     fn queries(_: &ApiCollection, owner: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {

@@ -5,6 +5,7 @@ use super::{
     Status, certificates, cluster_dns, data, mesh, nodes, policies, resources, scaling, storage,
 };
 use crate::live::unready_nodes;
+use crate::plan::disks;
 use crate::plan::lists::{item, unchanged};
 use quorate_manifest::text::{count_text, plain};
 use quorate_pages::terminal::Width;
@@ -91,6 +92,9 @@ fn notes(status: &Status, full: bool) -> Notes {
             .warnings
             .extend(policies::warning(kubernetes, cluster));
     }
+    notes
+        .warnings
+        .extend(disks::warnings(&topology.manifest, seen));
     notes.warnings.extend(scaling::lines(&status.scaling));
     notes
 }

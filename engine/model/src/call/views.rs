@@ -51,6 +51,13 @@ impl ProviderResource {
     /// for a zone that the manifest no longer gives this provider.
     pub const DELEGATED: &'static str = "delegated";
 
+    /// The field of a machine with the GiB of its additional disks, as a JSON array. Only lists show it,
+    /// and without it the disks are unknown. It is no drift.
+    pub const DISKS: &'static str = "disks_gib";
+
+    /// The field of a network that names the additional disks in its region that no machine has.
+    pub const KEPT_DISKS: &'static str = "kept_disks";
+
     /// The range of a network, where the provider shows it.
     #[must_use]
     pub fn range(&self) -> Option<Ipv4Net> {

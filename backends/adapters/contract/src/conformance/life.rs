@@ -105,6 +105,9 @@ impl ConformanceRun<'_> {
         made: &[ProviderResource],
     ) {
         let mut list = self.list(provider).await;
+        for listed in &mut list {
+            listed.fields.remove(ProviderResource::DISKS);
+        }
         let mut made = made.to_vec();
         list.sort_by(|a, b| a.id.cmp(&b.id));
         made.sort_by(|a, b| a.id.cmp(&b.id));

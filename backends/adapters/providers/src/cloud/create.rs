@@ -53,7 +53,7 @@ impl<V: VendorApi> CloudAdapter<V> {
             ResourceSpec::Machine { .. } => {
                 let outcome = self.create_machine(call, wanted).await;
                 if has_disks && outcome.as_ref().is_err_and(ends_creation) {
-                    V::delete_disks(self, &call.target, Some(call.key)).await?;
+                    V::delete_disks(self, call).await?;
                 }
                 outcome
             }

@@ -2,14 +2,15 @@
 //! extras are deleted before it, so that nothing is left unlisted.
 
 use super::{ApiCollection, CloudAdapter, CloudObject, ObjectFilter, VendorApi, collection_of};
-use quorate_model::call::{ApiError, CallResult, ErrorClass, Reply};
-use quorate_model::resource::{Kind, ResourceId};
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
+use quorate_model::resource::Kind;
 use quorate_vendor_http::http::unless_missing;
 
 impl<V: VendorApi> CloudAdapter<V> {
-    pub(super) async fn delete(&self, kind: Kind, id: &ResourceId) -> CallResult {
+    pub(super) async fn delete(&self, call: &Call) -> CallResult {
+        let (id, kind) = (&call.target, call.kind);
         if kind == Kind::Machine {
-            return self.delete_machine(id).await;
+            return self.delete_machine(call).await;
         }
         let of = collection_of::<V>(kind);
         let found = self.find(kind, id).await?;
@@ -42,13 +43,14 @@ impl<V: VendorApi> CloudAdapter<V> {
     }
 
     /// The disks come last, so a machine that the vendor refuses to delete keeps its data.
-    async fn delete_machine(&self, id: &ResourceId) -> CallResult {
-        if let Some(object) = self.find(Kind::Machine, id).await?
+    async fn delete_machine(&self, call: &Call) -> CallResult {
+        if let Some(object) = self.find(Kind::Machine, &call.target).await?
             && !V::machine(&object).is_ok_and(|machine| machine.deleting)
         {
+            V::mark_disks(self, &object, call).await?;
             self.remove(&V::MACHINES, &object).await?;
         }
-        V::delete_disks(self, id, None).await?;
+        V::delete_disks(self, call).await?;
         Ok(Reply::Done)
     }
 

@@ -115,6 +115,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         all.extend(self.networks_of_leftovers(&extras, known));
         all.extend(firewalls);
         all.extend(machines);
+        V::show_disks(&extras, &mut all)?;
         Ok(Reply::List(all))
     }
 

@@ -15,7 +15,7 @@ use super::{
 use ipnet::Ipv4Net;
 use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance};
 use quorate_manifest::manifest::Role;
-use quorate_model::call::{ApiError, IdempotencyKey};
+use quorate_model::call::{ApiError, Call, ProviderResource};
 use quorate_model::resource::{Resource, ResourceId};
 use quorate_vendor_http::http::{
     ApiClient, ApiDialect, ApiRefusal, ApiRequestLimit, ApiTimeouts, FieldError, HttpRequest,
@@ -139,12 +139,31 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
         cloud.delete_by_id(of, object)
     }
 
-    /// Deletes the [`Self::SEPARATE_DISKS`] of a machine that is gone or being deleted. With a `creation`,
-    /// it deletes only the disks that this call created.
+    /// Adds the [`Self::SEPARATE_DISKS`] among the regional extras to the fields of listed resources.
+    ///
+    /// # Errors
+    /// A disk lacks a required field.
+    fn show_disks(
+        _extras: &[(ApiCollection, CloudObject)],
+        _listed: &mut [ProviderResource],
+    ) -> Result<(), FieldError> {
+        Ok(())
+    }
+
+    /// Marks the [`Self::SEPARATE_DISKS`] of a machine that this call is about to delete, so that a
+    /// retry still knows them when the machine is gone.
+    fn mark_disks(
+        _cloud: &CloudAdapter<Self>,
+        _machine: &CloudObject,
+        _call: &Call,
+    ) -> impl Future<Output = Result<(), ApiError>> + Send {
+        std::future::ready(Ok(()))
+    }
+
+    /// Deletes the [`Self::SEPARATE_DISKS`] that this call has marked, or has created in vain.
     fn delete_disks(
         _cloud: &CloudAdapter<Self>,
-        _machine: &ResourceId,
-        _creation: Option<IdempotencyKey>,
+        _call: &Call,
     ) -> impl Future<Output = Result<(), ApiError>> + Send {
         std::future::ready(Ok(()))
     }

@@ -56,6 +56,11 @@ impl ProjectStore {
                 ),
             },
             ("DELETE", [many, id]) => {
+                self.alter("volumes", |volume| {
+                    if volume["server"].as_u64() == id.parse().ok() {
+                        volume["server"] = Value::Null;
+                    }
+                });
                 let many = self.things.entry((*many).to_owned()).or_default();
                 many.retain(|thing| !is(thing, id));
                 (204, Value::Null)
@@ -111,6 +116,10 @@ impl ProjectStore {
             thing["public_net"] = json!({"ipv4": {"ip": "192.0.2.7"}});
             let net = json!({"network": body["networks"][0], "ip": "10.0.0.2"});
             thing["private_net"] = json!([net]);
+            for id in body["volumes"].as_array().into_iter().flatten() {
+                let volume = self.by_id("volumes", &id.to_string()).expect("it is there");
+                volume["server"] = thing["id"].clone();
+            }
         }
         if many == "volumes" {
             thing["status"] = json!("available");

@@ -1,30 +1,43 @@
 //! Volumes, which are the additional disks of servers.
 //!
 //! They are created before their server, so that its first boot finds them, and deleted after it.
-//! They are regional extras: a volume that outlives its server is deleted with the network at the
-//! latest. Volumes without the cluster's labels, such as those of a CSI driver, are never changed.
+//! Only the call that deletes a server deletes its volumes. Any other volume may hold data whose loss no
+//! plan has shown: it is listed with its network, and blocks the deletion of that network until the user
+//! has decided. Volumes without the cluster's labels, such as those of a CSI driver, are never changed.
 
 use super::{HetznerAdapter, VOLUMES};
-use crate::cloud::{CloudObject, LabelMap, MachineOrder, ObjectFilter};
+use crate::cloud::{ApiChange, ApiCollection, CloudObject, LabelMap, MachineOrder, ObjectFilter};
 use quorate_adapter_contract::labels::{self, OwnershipLabels};
-use quorate_model::call::{ApiError, ErrorClass, IdempotencyKey};
+use quorate_model::call::{ApiError, Call, ErrorClass, ProviderResource, Verb};
 use quorate_model::random::hash_name;
-use quorate_model::resource::ResourceId;
-use quorate_vendor_http::http::unless_missing;
+use quorate_model::resource::{Kind, ResourceId};
+use quorate_vendor_http::http::{FieldError, unless_missing};
+use reqwest::Method;
 use serde::Deserialize;
 use serde_json::json;
 
 /// The label that names the server of a volume.
 const MACHINE: &str = "quorate.dev/machine";
 
+/// The label with the idempotency key of the call that deletes a volume and its server.
+const DELETION: &str = "quorate.dev/deletion";
+
 #[derive(Deserialize)]
 struct Volume {
     id: u64,
+    size: u64,
     status: String,
     /// It is null for a detached volume, and never missing.
     #[serde(deserialize_with = "Option::deserialize")]
     server: Option<u64>,
     protection: Protection,
+}
+
+impl Volume {
+    fn is_attached_to(&self, server: &str) -> bool {
+        self.server
+            .is_some_and(|id| server.parse::<u64>() == Ok(id))
+    }
 }
 
 #[derive(Deserialize)]
@@ -77,16 +90,74 @@ pub(super) async fn ensure(
     }
 }
 
-/// Deletes the volumes of a machine, except those that a user has protected or moved to another server.
-pub(super) async fn delete(
+/// Adds to each machine the sizes of its volumes, and to each network the volumes that no machine has.
+pub(super) fn show(
+    extras: &[(ApiCollection, CloudObject)],
+    listed: &mut [ProviderResource],
+) -> Result<(), FieldError> {
+    let mut left = Vec::new();
+    for (_, object) in extras.iter().filter(|(of, _)| *of == VOLUMES) {
+        left.push((object, object.read::<Volume>()?));
+    }
+    for machine in listed.iter_mut().filter(|it| it.kind == Kind::Machine) {
+        let is_own = |volume: &Volume| volume.is_attached_to(&machine.provider_id);
+        let own = left.iter().filter(|(_, volume)| is_own(volume));
+        let sizes: Vec<u64> = own.map(|(_, volume)| volume.size).collect();
+        left.retain(|(_, volume)| !is_own(volume));
+        let field = ProviderResource::DISKS.to_owned();
+        machine.fields.insert(field, json!(sizes).to_string());
+    }
+    for network in listed.iter_mut().filter(|it| it.kind == Kind::Network) {
+        let is_here = |it: &OwnershipLabels| it.id == network.id;
+        let names: Vec<String> = left
+            .iter()
+            .filter(|(object, _)| object.ownership.as_ref().is_some_and(is_here))
+            .map(|(object, volume)| format!("{} ({} GiB)", object.name, volume.size))
+            .collect();
+        if !names.is_empty() {
+            let field = ProviderResource::KEPT_DISKS.to_owned();
+            network.fields.insert(field, names.join(", "));
+        }
+    }
+    Ok(())
+}
+
+fn deletion_label(call: &Call) -> String {
+    format!("{:016x}", call.key.0)
+}
+
+/// Marks the volumes that were created with a server and are still attached to it.
+pub(super) async fn mark(
     cloud: &HetznerAdapter,
-    machine: &ResourceId,
-    creation: Option<IdempotencyKey>,
+    server: &CloudObject,
+    call: &Call,
 ) -> Result<(), ApiError> {
+    for object in cloud.search(&VOLUMES, ObjectFilter::Ours).await? {
+        let is_own = object.all_labels.get(labels::KEY) == server.all_labels.get(labels::KEY);
+        if is_own && object.read::<Volume>()?.is_attached_to(&server.id) {
+            let mut label_map = object.all_labels;
+            label_map.insert(DELETION.to_owned(), deletion_label(call));
+            let change = ApiChange {
+                method: Method::PUT,
+                path: format!("{}/{}", VOLUMES.path, object.id),
+                body: json!({"labels": label_map}),
+            };
+            unless_missing(cloud.send_change(&change).await)?;
+        }
+    }
+    Ok(())
+}
+
+/// Deletes the volumes that a call has created or marked, except those that a user has protected or
+/// moved to another server.
+pub(super) async fn delete(cloud: &HetznerAdapter, call: &Call) -> Result<(), ApiError> {
+    let machine = &call.target;
     let name = labels::object_name(machine);
     for object in cloud.search(&VOLUMES, ObjectFilter::Ours).await? {
-        let key = object.ownership.as_ref().map(|it| it.key);
-        let is_selected = creation.is_none() || creation == key;
+        let is_selected = match call.verb {
+            Verb::Create => object.ownership.as_ref().map(|it| it.key) == Some(call.key),
+            _ => object.all_labels.get(DELETION) == Some(&deletion_label(call)),
+        };
         if object.all_labels.get(MACHINE) != Some(&name) || !is_selected {
             continue;
         }
@@ -114,15 +185,18 @@ async fn is_another_server(
     Ok(found.is_some_and(|it| !OwnershipLabels::from_map(&it.labels).is_some_and(is_machine)))
 }
 
-/// Refuses to delete a volume with its network while a user keeps it.
-pub(super) fn check_unused(object: &CloudObject) -> Result<(), ApiError> {
-    let volume: Volume = object.read()?;
-    if volume.server.is_none() && !volume.protection.delete {
+/// Refuses to delete a volume with its network. Lists may still show a volume that is gone.
+pub(super) async fn check_gone(
+    cloud: &HetznerAdapter,
+    object: &CloudObject,
+) -> Result<(), ApiError> {
+    let path = format!("{}/{}", VOLUMES.path, object.id);
+    if cloud.get_one::<Volume>(&path, VOLUMES.one).await?.is_none() {
         return Ok(());
     }
     let detail = format!(
-        "the volume {} is protected or attached to a server: delete it, or remove its label {} \
-         to keep it, and run again",
+        "the volume {} has outlived its server and may hold data: delete it, or remove its \
+         label {} to keep it, and run again",
         object.name,
         labels::UID
     );

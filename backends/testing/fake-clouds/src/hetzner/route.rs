@@ -106,6 +106,7 @@ impl FakeHetzner {
             ("PUT", "servers") => self.update_server(context, id),
             ("DELETE", "servers") => self.delete_server(context, id),
             ("GET", "volumes") => self.get_volume(id),
+            ("PUT", "volumes") => self.update_volume(context, id),
             ("DELETE", "volumes") => self.delete_volume(context, id),
             ("GET", "networks") => self.get_network(id),
             ("PUT", "networks") => self.update_network(context, id),

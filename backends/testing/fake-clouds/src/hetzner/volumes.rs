@@ -77,6 +77,20 @@ impl FakeHetzner {
         Ok(VendorResponse::new(201, body))
     }
 
+    pub(super) fn update_volume(
+        &mut self,
+        context: &VendorContext<'_>,
+        id: u64,
+    ) -> HetznerResult<VendorResponse> {
+        let fields = HetznerFields::read(&context.request.body)?;
+        let (name, labels) = Self::renamed(&fields, &self.volume(id)?.base)?;
+        let all = self.store.volumes.values().map(|it| &it.base);
+        self.unused(all, &name, "volume", Some(id))?;
+        let base = &mut self.store.volumes.get_mut(&id).expect("it was found").base;
+        (base.name, base.labels) = (name, labels);
+        self.get_volume(id)
+    }
+
     pub(super) fn delete_volume(
         &mut self,
         context: &mut VendorContext<'_>,

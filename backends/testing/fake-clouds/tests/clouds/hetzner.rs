@@ -41,6 +41,8 @@ async fn volumes_are_created_once_and_deleted_with_their_server_although_replies
     let lost = [
         ("POST", "/volumes"),
         ("POST", "/servers"),
+        ("PUT", "/volumes/*"),
+        ("DELETE", "/servers/*"),
         ("DELETE", "/volumes/*"),
     ];
     let lost = lost.map(|(method, path)| {
@@ -65,7 +67,7 @@ async fn volumes_are_created_once_and_deleted_with_their_server_although_replies
         let volumes = cloud.things().into_iter().filter(|it| it.kind == "volume");
         assert_eq!(volumes.count(), expected.len());
     }
-    assert_eq!(lost.map(|fault| cloud.hits(fault)), [1, 1, 1]);
+    assert_eq!(lost.map(|fault| cloud.hits(fault)), [1; 5]);
 }
 
 /// Twelve machines at once find or create the same key and placement groups.

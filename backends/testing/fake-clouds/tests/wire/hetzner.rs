@@ -113,6 +113,8 @@ impl HetznerWalk {
         self.send("POST", "/volumes", volume, 409).await;
         let own = format!("/volumes/{}", made["volume"]["id"]);
         self.finish_actions();
+        self.send("PUT", &own, json!({"labels": {"a": "b"}}), 200)
+            .await;
         self.send("GET", "/volumes", Value::Null, 200).await;
         self.send("GET", &own, Value::Null, 200).await;
         self.send("DELETE", &own, Value::Null, 204).await;

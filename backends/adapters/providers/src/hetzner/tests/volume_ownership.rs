@@ -12,6 +12,19 @@ async fn with_volume() -> (FakeProject, HetznerAdapter) {
     (project, adapter)
 }
 
+fn delete_servers_by_hand(project: &FakeProject) {
+    project.with(|store| {
+        store.things.remove("servers");
+        store.alter("volumes", |volume| volume["server"] = Value::Null);
+    });
+}
+
+/// Returns the values of a field in the list.
+async fn shown(adapter: &HetznerAdapter, field: &str) -> Vec<String> {
+    let all = listed(adapter).await.into_iter();
+    all.filter_map(|mut it| it.fields.remove(field)).collect()
+}
+
 #[tokio::test]
 async fn a_volume_is_deleted_only_after_its_own_server() {
     let (project, adapter) = with_volume().await;
@@ -61,7 +74,7 @@ async fn a_volume_that_a_user_keeps_survives_its_server_and_its_network() {
 #[tokio::test]
 async fn a_new_server_neither_inherits_nor_deletes_the_volume_of_a_lost_one() {
     let (project, adapter) = with_volume().await;
-    project.with(|store| store.things.remove("servers"));
+    delete_servers_by_hand(&project);
     let old = project.with(|store| store.of("volumes").to_vec());
     let mut create = call(Verb::Create, &machine_with_disk(1));
     create.key = IdempotencyKey(8);
@@ -75,7 +88,42 @@ async fn a_new_server_neither_inherits_nor_deletes_the_volume_of_a_lost_one() {
     project.with(|store| store.things.remove("networks"));
     let delete = call(Verb::Delete, &network("10.0.0.0/24"));
     assert_eq!(class(&adapter.call(&delete).await), ErrorClass::Busy);
-    project.with(|store| store.things.remove("servers"));
+    adapter
+        .call(&call(Verb::Delete, &machine(1)))
+        .await
+        .unwrap();
+    assert_eq!(project.with(|store| store.of("volumes").to_vec()), old);
+}
+
+#[tokio::test]
+async fn the_volume_of_a_server_deleted_by_hand_is_listed_until_the_user_deletes_it() {
+    let (project, adapter) = with_volume().await;
+    delete_servers_by_hand(&project);
+    adapter
+        .call(&call(Verb::Delete, &machine(1)))
+        .await
+        .unwrap();
+    let delete = call(Verb::Delete, &network("10.0.0.0/24"));
+    let refused = adapter.call(&delete).await.unwrap_err();
+    let name = project.with(|store| thing(store.of("volumes")[0].clone()).name);
+    assert!(refused.detail.contains(&name), "{refused}");
+    let kept = shown(&adapter, ProviderResource::KEPT_DISKS).await;
+    assert_eq!(kept, [format!("{name} (50 GiB)")]);
+    project.with(|store| store.things.remove("volumes"));
     adapter.call(&delete).await.unwrap();
-    assert_eq!(project.holds("volumes"), 0);
+}
+
+#[tokio::test]
+async fn the_list_shows_which_servers_have_no_volume() {
+    let (_project, adapter) = with_volume().await;
+    observed(adapter.call(&call(Verb::Create, &machine(2))).await);
+    assert_eq!(
+        shown(&adapter, ProviderResource::DISKS).await,
+        ["[50]", "[]"]
+    );
+    assert!(
+        shown(&adapter, ProviderResource::KEPT_DISKS)
+            .await
+            .is_empty()
+    );
 }
