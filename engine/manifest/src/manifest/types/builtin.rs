@@ -12,6 +12,14 @@ pub struct BuiltinSettings {
     /// release that is known to work.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub manifest: Option<String>,
+    /// The digest of that file. It is set when the file is read.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub digest: Option<String>,
+    /// Whether reading that file has failed.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(skip)]
+    pub unreadable: bool,
 }
 
 /// A built-in add-on.
