@@ -32,6 +32,8 @@ impl Engine {
             if summary.failed.iter().any(|(it, _)| *it == step.title()) {
                 self.failed_renewals
                     .insert(step.resource.clone(), self.journal.runs);
+            } else if complete {
+                self.failed_renewals.remove(&step.resource);
             }
         }
         // The next plan leaves failed add-ons out, so they do not use up the rounds of other changes.

@@ -60,7 +60,7 @@ fn failing_renewals_do_not_block_the_others() {
                 Effect::Record(_) | Effect::Notify(_) => {}
                 Effect::Done(exit) => {
                     assert!(matches!(exit, EngineExit::Incomplete(_)), "{exit:?}");
-                    assert_eq!(tried.len(), 25);
+                    assert_eq!(tried.len(), 4, "each plan begins with another node");
                     return;
                 }
             }

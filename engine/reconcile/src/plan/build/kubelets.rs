@@ -6,7 +6,7 @@ use crate::plan::condition::MachineCondition;
 use quorate_model::call::{CertificateAge, MissingIdentity};
 use quorate_model::kubelet::{instance_type, requests_serving_certificates};
 use quorate_model::observation::ProviderView;
-use quorate_model::resource::{Kind, Resource, ResourceSpec};
+use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use quorate_model::topology::Node;
 use std::sync::Arc;
 
@@ -39,8 +39,23 @@ impl PlanBuilder<'_> {
             }
             renewals.extend(renewal.map(|why| (node.id.kubelet_certificate(), why)));
         }
-        // The latest failures go last, or they would fill every plan.
-        renewals.sort_by_key(|(id, _)| self.observed.history.failed_renewals.get(id).copied());
+        self.renew_serving_certificates(renewals);
+    }
+
+    /// A renewal may restart the kubelet. If kubelets do not survive that, only one node must be lost.
+    fn renew_serving_certificates(&mut self, mut renewals: Vec<(ResourceId, &'static str)>) {
+        let failed = &self.observed.history.failed_renewals;
+        let mut machines = failed.keys().map(ResourceId::machine);
+        if let Some(broken) = machines.find(|it| self.index.node(it).is_some_and(|it| !it.ready)) {
+            for (id, _) in renewals {
+                let why =
+                    format!("{broken} is not ready since the renewal of its certificate failed");
+                self.draft.postpone(id, why);
+            }
+            return;
+        }
+        // The latest failures go last, or they would stop every plan.
+        renewals.sort_by_key(|(id, _)| failed.get(id).copied());
         let mut last = None;
         for (at, (id, why)) in renewals.into_iter().enumerate() {
             if at >= MAX_RENEWALS {
@@ -50,7 +65,7 @@ impl PlanBuilder<'_> {
             }
             let step = self.draft.node_upkeep(&id, None, why);
             if let Some(last) = last.replace(step) {
-                self.draft.after_end(step, last);
+                self.draft.after(step, last);
             }
         }
     }

@@ -78,7 +78,33 @@ fn serving_certificates_are_renewed_one_at_a_time() {
         assert_eq!((plan.steps.len(), plan.later.len()), expected, "{age:?}");
         for (at, step) in (0u32..).zip(&plan.steps) {
             assert!(step.resource.is_kubelet_certificate());
-            assert_eq!(step.settled, Vec::from_iter(at.checked_sub(1)));
+            assert_eq!(step.after, Vec::from_iter(at.checked_sub(1)));
         }
+    }
+}
+
+#[test]
+fn no_other_kubelet_restarts_while_one_is_down_after_its_renewal() {
+    for (has_failed, is_ready, expected) in [(true, false, 0), (true, true, 10), (false, false, 10)]
+    {
+        let (manifest, mut observed) = built(|it| {
+            let kubelet = &mut it.spec.kubernetes.as_mut().unwrap().kubelet;
+            kubelet.insert("serverTLSBootstrap".to_owned(), true.into());
+        });
+        for report in observed.machines.values_mut() {
+            report.as_mut().unwrap().kubelet_certificate = Some(CertificateAge::Due);
+        }
+        worker(&mut observed).ready = is_ready;
+        let id = worker(&mut observed).machine.kubelet_certificate();
+        observed
+            .history
+            .failed_renewals
+            .extend(has_failed.then_some((id, 1)));
+        let plan = planned(&manifest, &observed);
+        let renewals = plan
+            .steps
+            .iter()
+            .filter(|it| it.resource.is_kubelet_certificate());
+        assert_eq!(renewals.count(), expected, "{has_failed} {is_ready}");
     }
 }
