@@ -211,3 +211,9 @@ restore_containerd() {
     fi
     rm -f "$var/containerd.before"
 }
+
+# cpu_priority NICENESS WEIGHT: prints the settings of a service that runs ahead of others. Niceness counts only within a
+# control group, and with containerd installed, systemd gives each service its own. The default weight is 100.
+cpu_priority() {
+    printf 'Nice=-%s\nCPUWeight=%s\n' "$1" "$2"
+}

@@ -65,7 +65,7 @@ PartOf=quorate-failover.service
 After=quorate-failover.service
 StartLimitIntervalSec=0
 [Service]
-Nice=-10
+$(cpu_priority 10 1000)
 ExecStart=$failover_program failover identity
 Restart=always
 RestartSec=1
@@ -84,7 +84,7 @@ After=quorate-mesh.service
 ${wants:-}
 StartLimitIntervalSec=0
 [Service]
-Nice=-10
+$(cpu_priority 10 1000)
 ExecStart=$failover_program failover run
 ExecStopPost=$failover_program failover undo
 Restart=always

@@ -33,7 +33,7 @@ StartLimitIntervalSec=0
 
 [Service]
 Type=notify
-Nice=-10
+$(cpu_priority 10 1000)
 ExecStart=$haproxy -Ws -f $proxy_config -p $proxy_pid
 ExecReload=$haproxy -c -q -f $proxy_config
 ExecReload=/bin/kill -USR2 \$MAINPID
@@ -131,12 +131,13 @@ drain_proxy() {
 
 restart=
 if systemd; then
+    # A restart ends all connections, and systemd applies a new weight without one.
+    [ "$(grep -sv ^CPUWeight= "$proxy_unit")" = "$(unit_text | grep -v ^CPUWeight=)" ] || restart=yes
     changed=
     # Not in a pipe, because `changed` would be lost with its subshell.
     write_if_changed "$proxy_unit" <<END
 $(unit_text)
 END
-    restart=$changed
     [ -z "$changed" ] || systemctl daemon-reload
     enable_at_boot "quorate-$proxy.service"
 fi

@@ -72,7 +72,7 @@ unit_text() {
         echo "ExecStart=/bin/sh $mesh/up.sh"
     else
         # All traffic between machines, etcd's included, goes through the agent.
-        echo "Nice=-15"
+        cpu_priority 15 3000
         echo "ExecStart=$agent mesh run --interface $interface --mtu $Q_MTU"
         echo "ExecStartPost=/bin/sh $mesh/up.sh"
         echo "Restart=always"
