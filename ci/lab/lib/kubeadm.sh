@@ -139,6 +139,8 @@ evictionHard:
 apiVersion: kubeproxy.config.k8s.io/v1alpha1
 kind: KubeProxyConfiguration
 mode: iptables
+# A node's own connections to a Service need its mesh address as their source.
+clusterCIDR: $PODS.0.0/16
 # The table of connections is the host's: its size is not to be set.
 conntrack:
   maxPerCore: 0
