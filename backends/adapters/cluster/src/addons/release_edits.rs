@@ -30,12 +30,17 @@ pub(super) fn remove_field(object: &mut Value, field: &str) {
     }
 }
 
-/// Lets a container become ready as soon as it responds. It may fail for as long as before.
-pub(super) fn probe_promptly(container: &mut Value) {
-    for name in ["startupProbe", "readinessProbe"] {
+/// Lets a container become ready as soon as it responds. It may fail for at least as long as before.
+pub(super) fn adapt_probes(container: &mut Value) {
+    for name in ["startupProbe", "readinessProbe", "livenessProbe"] {
         let Some(probe) = container.get_mut(name).filter(|it| it.is_object()) else {
             continue;
         };
+        // With the default of 1 s, the kubelet keeps restarting the container on a busy node.
+        probe["timeoutSeconds"] = probe["timeoutSeconds"].as_u64().unwrap_or(1).max(5).into();
+        if name == "livenessProbe" {
+            continue;
+        }
         let period = probe["periodSeconds"].as_u64().unwrap_or(10);
         let failures = probe["failureThreshold"].as_u64().unwrap_or(3);
         probe["initialDelaySeconds"] = 0.into();

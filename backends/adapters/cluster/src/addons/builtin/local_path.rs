@@ -1,7 +1,7 @@
 //! Adapts local-path-provisioner, which makes a directory on a node for each volume.
 
 use crate::addons::manifest_text::parse_objects;
-use crate::addons::release_edits::{container, find_object, probe_promptly, unexpected_manifest};
+use crate::addons::release_edits::{adapt_probes, container, find_object, unexpected_manifest};
 use crate::api::CONTROL_PLANE;
 use quorate_model::call::ApiError;
 use quorate_model::graph::builtin::PROVISIONER_TOLERATION;
@@ -27,7 +27,7 @@ pub(super) fn adapt(objects: &mut Vec<Value>, is_default: bool) -> Result<(), Ap
     adapt_helper(find_object(objects, "ConfigMap", "local-path-config")?)?;
 
     let deployment = find_object(objects, "Deployment", NAME)?;
-    probe_promptly(container(deployment, NAME)?);
+    adapt_probes(container(deployment, NAME)?);
     // `Recreate` would wait for a pod on a lost node.
     deployment["spec"]["strategy"] = json!({"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}});
     let pod = &mut deployment["spec"]["template"]["spec"];

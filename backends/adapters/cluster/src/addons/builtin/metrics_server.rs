@@ -1,6 +1,6 @@
 //! Runs metrics-server beside each API server, so that it survives every failure that the API does.
 
-use crate::addons::release_edits::{container, find_object, probe_promptly, remove_field};
+use crate::addons::release_edits::{adapt_probes, container, find_object, remove_field};
 use crate::api::CONTROL_PLANE;
 use quorate_manifest::manifest::Builtin;
 use quorate_model::call::ApiError;
@@ -28,7 +28,7 @@ pub(super) fn adapt(
             version(Builtin::MetricsServer)
         ));
     }
-    probe_promptly(server);
+    adapt_probes(server);
     daemons["kind"] = json!("DaemonSet");
     let spec = &mut daemons["spec"];
     for field in ["replicas", "strategy", "progressDeadlineSeconds"] {

@@ -119,6 +119,7 @@ fn another_installation_is_not_overwritten() {
 fn metrics_server_runs_beside_each_api_server() {
     let server = json!({
         "name": "metrics-server", "readinessProbe": {"initialDelaySeconds": 20},
+        "livenessProbe": {"periodSeconds": 10},
         "image": "gcr.io/k8s-staging-metrics-server/metrics-server:master",
     });
     let release = vec![
@@ -141,6 +142,8 @@ fn metrics_server_runs_beside_each_api_server() {
     let server = &pod["spec"]["containers"][0];
     assert_eq!(server["image"], "example.com/k8s/metrics-server:v0.9.0");
     assert_eq!(server["readinessProbe"]["initialDelaySeconds"], 0);
+    let patient = json!({"periodSeconds": 10, "timeoutSeconds": 5});
+    assert_eq!(server["livenessProbe"], patient);
     assert_eq!(
         pod["spec"]["priorityClassName"],
         objects[2]["metadata"]["name"]
