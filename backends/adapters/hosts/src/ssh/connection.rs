@@ -16,7 +16,10 @@ use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 use std::time::Duration;
 use std::{fs, io};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt, BufReader};
+
+/// How many bytes of an upload are read at once. Each read is handed to another thread and back.
+const UPLOAD_BUFFER: usize = 512 << 10;
 
 /// How many bytes at the end of standard error are kept.
 const STDERR_TAIL: usize = 4 << 10;
@@ -223,8 +226,9 @@ async fn run_command(mut command: RemoteCommand<'_>, input: JobInput) -> JobEnd 
         match input {
             JobInput::Text(text) => drop(stdin.write_all(text.as_bytes()).await),
             JobInput::File(path) => {
-                let mut file = tokio::fs::File::open(path).await?;
-                drop(tokio::io::copy(&mut file, &mut stdin).await);
+                let file = tokio::fs::File::open(path).await?;
+                let mut file = BufReader::with_capacity(UPLOAD_BUFFER, file);
+                drop(tokio::io::copy_buf(&mut file, &mut stdin).await);
             }
         }
         io::Result::Ok(())
