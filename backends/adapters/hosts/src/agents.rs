@@ -6,6 +6,7 @@ use crate::scripts::{
     TELL_FAILOVER, UPLOAD_AGENT,
 };
 use crate::{JobOutput, JobRunner, LIMIT, MachineAdapter, MachineJob, PREPARE_LIMIT};
+use quorate_manifest::manifest::{Manifest, Role};
 use quorate_model::call::{ApiError, CallResult, ErrorClass, Reply};
 use quorate_model::graph::FAILOVER_PORT;
 use quorate_model::resource::{ResourceId, ResourceSpec};
@@ -35,6 +36,17 @@ const FAILOVER_AGENT: AgentUpload = AgentUpload {
 };
 
 impl<R: JobRunner> MachineAdapter<R> {
+    /// Uploads the mesh agent first to the node pool in which a new cluster is initialized.
+    #[must_use]
+    pub fn with_upload_order(mut self, manifest: &Manifest) -> Self {
+        let pools = manifest.spec.node_pools.iter();
+        self.uploads.first_pool = pools
+            .filter(|pool| pool.roles.contains(&Role::ControlPlane) && pool.node_range().0 > 0)
+            .map(|pool| pool.name.to_string())
+            .min();
+        self
+    }
+
     /// The agent reads the spec as its settings.
     pub(crate) async fn install_failover(
         &self,
@@ -118,8 +130,13 @@ impl<R: JobRunner> MachineAdapter<R> {
             input: binary.map(|it| it.path.as_path()),
             ..MachineJob::changing(title, &[UPLOAD_AGENT], UPLOAD_LIMIT)
         };
+        let turn = match file == MESH_AGENT.file {
+            true => self.uploads.turn(&at.machine).await,
+            false => None,
+        };
         at.run(upload.with("Q_AGENT", digest).with("Q_TO", file.to_owned()))
             .await?;
+        drop(turn);
         at.run_with_packages(job).await
     }
 }

@@ -39,6 +39,7 @@ mod standby;
 mod support;
 mod trial;
 mod upload;
+mod upload_order;
 mod x509;
 
 pub use destination::{SshDestination, SshDestinations, SshIdentity};
@@ -106,6 +107,7 @@ pub struct MachineAdapter<R = SshRunner> {
     uid: u64,
     destinations: Arc<dyn SshDestinations>,
     agent_binary: Option<agents::AgentBinary>,
+    uploads: upload_order::UploadOrder,
     release: ReleaseSettings,
     /// See [`SshTimeouts::trial`].
     trial: Duration,
@@ -160,6 +162,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             uid: settings.uid,
             destinations: settings.destinations,
             agent_binary: settings.agent_binary.map(agents::AgentBinary::new),
+            uploads: upload_order::UploadOrder::default(),
             trial: settings.timeouts.trial,
             release: ReleaseSettings {
                 source: PackageSource::from_manifest(settings.packages.as_ref()),

@@ -88,6 +88,7 @@ impl OpenedProviders {
                 manifest: Arc::clone(manifest),
                 compares_local_files: store.is_none_or(|it| it.command() != LockHolder::STANDBY),
             })
+            .with_upload_order(manifest)
             .with_maintenance(manifest.spec.maintenance.clone())
             .with_network_plugin(kubernetes.map(|k| k.cni.name))
             .with_authorities_after(kubernetes.and_then(|k| k.ca_issued_after));
