@@ -6,7 +6,7 @@ use super::addon_mark::{AddonMark, AwaitedObject};
 use super::apply::{FIELD_MANAGER, ObjectClient};
 use super::builtin;
 use super::helm::HelmRelease;
-use super::readiness::{Readiness, expired_result, readiness};
+use super::readiness::{Readiness, by_status, expired_result, readiness};
 use super::rollout::{Rollout, RolloutContent};
 use crate::ClusterAccess;
 use crate::access::PublicAddresses;
@@ -22,6 +22,8 @@ use tokio::time::{Instant, sleep};
 /// How long a call waits before it responds with `Busy`.
 pub(crate) const ADDON_WAIT: Duration = Duration::from_secs(15);
 const READY_POLL: Duration = Duration::from_millis(500);
+/// Listing pods and nodes is expensive, so only one in this many polls does it.
+const POLLS_PER_LIST: u32 = 4;
 const TASK_POLL: Duration = Duration::from_millis(10);
 
 /// A request to install one version of an add-on.
@@ -131,12 +133,17 @@ async fn await_objects(
 ) -> CallResult {
     let mut api = ObjectClient::new(client);
     let record = format!("the ConfigMap kube-system/quorate-addon-{name}");
-    let mut result = Ok(());
+    let (mut result, mut polls) = (Ok(()), 0_u32);
     while result.is_ok()
         && let Some(AwaitedObject { id, expires }) = mark.waiting.first().cloned()
     {
-        let state = match api.get(&id).await? {
-            Some(object) => readiness(client, &id, &object).await?,
+        let object = api.get(&id).await?;
+        // The last poll finds the cause for the message.
+        let is_last = Instant::now() + READY_POLL >= deadline;
+        polls = (polls + 1) % POLLS_PER_LIST;
+        let state = match object {
+            Some(object) if is_last || polls == 0 => readiness(client, &id, &object).await?,
+            Some(object) => by_status(&id, &object),
             // It has run, so only the user may start it again. Its last event can still be on its way.
             None if expires => expired_result(client, &id).await?.unwrap_or_else(|| {
                 Readiness::Waiting(format!(
@@ -152,11 +159,7 @@ async fn await_objects(
         match state {
             Readiness::Ready => drop(mark.waiting.remove(0)),
             Readiness::Unreported => mark.unverified.push(mark.waiting.remove(0).id),
-            Readiness::Waiting(_)
-                if mark.applied.is_some() && Instant::now() + READY_POLL < deadline =>
-            {
-                sleep(READY_POLL).await
-            }
+            Readiness::Waiting(_) if mark.applied.is_some() && !is_last => sleep(READY_POLL).await,
             Readiness::Waiting(why) => {
                 result = Err(ApiError::new(ErrorClass::Busy, format!("{id} {why}")))
             }

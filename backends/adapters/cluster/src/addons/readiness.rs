@@ -132,7 +132,8 @@ fn is_observed(object: &Value) -> bool {
     }
 }
 
-fn by_status(id: &ObjectId, object: &Value) -> Readiness {
+/// The readiness that the status of an object shows, without looking at its pods.
+pub(super) fn by_status(id: &ObjectId, object: &Value) -> Readiness {
     let reason = |name: &str| {
         let reason = condition(object, name).and_then(|it| it["reason"].as_str());
         reason.map(|it| format!(" ({it})")).unwrap_or_default()
