@@ -2,7 +2,7 @@
 
 use super::apply::REQUEST_TIMEOUT;
 use crate::api::{Pages, node_ready, with_timeout};
-use k8s_openapi::api::core::v1::{Event, Pod};
+use k8s_openapi::api::core::v1::{Event, Node, Pod};
 use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt as _};
 use quorate_kubernetes::ObjectId;
@@ -59,9 +59,9 @@ pub(super) async fn readiness(
     let pods: Vec<Value> = pods.items.iter().map(|it| json!(it)).collect();
     if id.kind == "DaemonSet" {
         let mut nodes = Pages::nodes(client).await?;
-        nodes.retain(|it| node_ready(it).is_none());
-        let unreachable: Vec<String> = nodes.iter().map(|it| it.name_any()).collect();
-        if runs_on_reachable_nodes(object, &pods, &unreachable) {
+        nodes.retain(|it| node_ready(it).is_none() || joined_after_metrics_server(object, it));
+        let exempt: Vec<String> = nodes.iter().map(|it| it.name_any()).collect();
+        if runs_on_other_nodes(object, &pods, &exempt) {
             return Ok(Readiness::Ready);
         }
     }
@@ -204,11 +204,26 @@ fn rollout(kind: &str, object: &Value) -> Readiness {
     }
 }
 
-/// Whether only the pods of unreachable nodes keep a DaemonSet from being ready.
-fn runs_on_reachable_nodes(daemon_set: &Value, pods: &[Value], unreachable: &[String]) -> bool {
+/// Whether a DaemonSet is a new installation of metrics-server that is older than a node. The other pods serve that
+/// node, too, so the installation does not wait for its pod, which becomes ready only after two scrapes.
+fn joined_after_metrics_server(daemon_set: &Value, node: &Node) -> bool {
+    let (metadata, joined) = (
+        &daemon_set["metadata"],
+        json!(node.metadata.creation_timestamp),
+    );
+    metadata["namespace"] == "kube-system"
+        && metadata["name"] == "metrics-server"
+        && metadata["generation"] == 1
+        && metadata["creationTimestamp"]
+            .as_str()
+            .is_some_and(|created| created < text(&joined))
+}
+
+/// Whether only the pods of exempt nodes keep a DaemonSet from being ready.
+fn runs_on_other_nodes(daemon_set: &Value, pods: &[Value], exempt: &[String]) -> bool {
     let generation =
         &daemon_set["metadata"]["annotations"]["deprecated.daemonset.template.generation"];
-    let is_away = |pod: &&Value| unreachable.iter().any(|it| pod["spec"]["nodeName"] == *it);
+    let is_away = |pod: &&Value| exempt.iter().any(|it| pod["spec"]["nodeName"] == *it);
     let (away, here): (Vec<&Value>, Vec<&Value>) = pods.iter().partition(is_away);
     let is_current =
         |pod: &Value| pod["metadata"]["labels"]["pod-template-generation"] == *generation;
@@ -285,13 +300,29 @@ mod tests {
     }
 
     #[test]
+    fn only_a_new_metrics_server_does_not_wait_for_later_nodes() {
+        let at = |second: u32| format!("2026-01-01T00:00:{second}Z");
+        for (name, generation, joined, is_exempt) in [
+            ("metrics-server", 1, 21, true),
+            ("metrics-server", 1, 20, false),
+            ("metrics-server", 2, 21, false),
+            ("kube-router", 1, 21, false),
+        ] {
+            let set = json!({"metadata": {"namespace": "kube-system", "name": name, "generation": generation, "creationTimestamp": at(20)}});
+            let node = json!({"metadata": {"creationTimestamp": at(joined)}});
+            let node: Node = serde_json::from_value(node).unwrap();
+            assert_eq!(joined_after_metrics_server(&set, &node), is_exempt, "{set}");
+        }
+    }
+
+    #[test]
     fn a_daemon_set_waits_only_for_reachable_nodes() {
         let pod = |node: &str, ready: &str| json!({"spec": {"nodeName": node}, "status": {"conditions": [{"type": "Ready", "status": ready}]}});
         let (set, pods) = (
             json!({"status": {"desiredNumberScheduled": 2}}),
             [pod("a", "True"), pod("b", "False")],
         );
-        assert!(runs_on_reachable_nodes(&set, &pods, &["b".to_owned()]));
-        assert!(!runs_on_reachable_nodes(&set, &pods, &["a".to_owned()]));
+        assert!(runs_on_other_nodes(&set, &pods, &["b".to_owned()]));
+        assert!(!runs_on_other_nodes(&set, &pods, &["a".to_owned()]));
     }
 }
