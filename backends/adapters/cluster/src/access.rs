@@ -23,7 +23,7 @@ use known::KnownCa;
 pub use known::KnownCluster;
 pub(crate) use local_api::LocalApi;
 pub(crate) use pem::Certificates;
-pub(crate) use route::ControlPlaneRoute;
+pub(crate) use route::{ControlPlaneRoute, OpenGateways};
 pub(crate) use turns::NodeTurns;
 
 use crate::etcd::{EtcdGateway, HealthySince, MemberStatus, SnapshotDir};
@@ -145,6 +145,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             machine: machine.clone(),
             credentials: Arc::new(credentials),
             api: false,
+            gateways: None,
         };
         let gateway = self.gateway(&route, addresses, LOCAL_ETCD).await?;
         gateway

@@ -8,7 +8,7 @@ mod user;
 pub use snapshot_keys::{EncryptionKeys, RestoredKeys, UnreadableSecrets, check_keys};
 pub use user::{InvalidUser, UserCertificate};
 
-use crate::access::ClientCredentials;
+use crate::access::{ClientCredentials, OpenGateways};
 use crate::node::{calendar, duration};
 use crate::{ClusterAccess, ClusterAdapter};
 use quorate_hosts::JobRunner;
@@ -49,10 +49,14 @@ impl<R: JobRunner> ClusterAdapter<R> {
     /// Observes etcd again and again. A member counts as healthy 5 s after it was first seen,
     /// so an early observation saves the next join from waiting.
     async fn watch(&self, call: &Call) {
+        let mut gateways = OpenGateways::default();
         loop {
             tokio::time::sleep(WATCH_INTERVAL).await;
-            // The next observation repeats a failed one.
-            let _ = self.access.note_members(&call.addresses).await;
+            let noted = self.access.note_members(&call.addresses, &gateways).await;
+            if noted.is_err() {
+                // The next observation repeats it over new connections.
+                gateways = OpenGateways::default();
+            }
         }
     }
 }

@@ -25,8 +25,18 @@ impl<R: JobRunner> ClusterAccess<R> {
         addresses: &PublicAddresses,
         to: SocketAddrV4,
     ) -> Result<EtcdGateway, ApiError> {
+        let key = (route.machine.clone(), to);
+        let open = route.gateways.as_deref();
+        let known = open.and_then(|it| it.lock().ok()?.get(&key).cloned());
+        if let Some(gateway) = known {
+            return Ok(gateway);
+        }
         let tunnel = self.tunnel(&route.machine, addresses, to).await?;
-        EtcdGateway::new(tunnel, to, &route.machine, &route.credentials)
+        let gateway = EtcdGateway::new(tunnel, to, &route.machine, &route.credentials)?;
+        if let Some(mut open) = open.and_then(|it| it.lock().ok()) {
+            open.insert(key, gateway.clone());
+        }
+        Ok(gateway)
     }
 
     /// See [`Self::api`].

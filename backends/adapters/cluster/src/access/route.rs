@@ -6,10 +6,13 @@ use super::{
     credentials,
 };
 use crate::api::with_timeout;
+use crate::etcd::EtcdGateway;
 use quorate_hosts::JobRunner;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::net::SocketAddrV4;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 /// The head start of the control plane that answered last. A dead one costs this time.
@@ -22,6 +25,9 @@ const SEARCH_TIMEOUT: Duration = Duration::from_secs(20);
 /// The limit for one machine, from the login to the answer of its etcd member.
 pub(super) const MACHINE_TIMEOUT: Duration = Duration::from_secs(15);
 
+/// Gateways whose connections stay open, by the machine that they go through and the address of the member.
+pub(crate) type OpenGateways = Arc<Mutex<BTreeMap<(ResourceId, SocketAddrV4), EtcdGateway>>>;
+
 /// A control plane through which the cluster can be reached.
 #[derive(Debug, Clone)]
 pub(crate) struct ControlPlaneRoute {
@@ -29,6 +35,8 @@ pub(crate) struct ControlPlaneRoute {
     pub(crate) credentials: Arc<ClusterCredentials>,
     /// Whether its API server answers.
     pub(super) api: bool,
+    /// Set only for repeated reads. If a reused connection breaks, it is unknown whether a change was sent.
+    pub(crate) gateways: Option<OpenGateways>,
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
@@ -132,6 +140,7 @@ impl<R: JobRunner> ClusterAccess<R> {
                 machine: machine.clone(),
                 credentials: Arc::new(credentials),
                 api: false,
+                gateways: None,
             };
             let gateway = self.gateway(&route, addresses, LOCAL_ETCD).await?;
             let status = gateway

@@ -30,6 +30,7 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(12);
 const MAX_ANSWER_BYTES: usize = 16 << 20;
 
 /// The gateway of one member, reached through a tunnel.
+#[derive(Debug, Clone)]
 pub(crate) struct EtcdGateway {
     client: reqwest::Client,
     /// The member's address, which its certificate has.

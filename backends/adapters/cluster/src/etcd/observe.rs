@@ -2,7 +2,7 @@
 
 use super::healthy_since::active_peers;
 use super::{EtcdGateway, ListedMember, MemberStatus, STATUS_TIMEOUT};
-use crate::access::{ControlPlaneRoute, PublicAddresses};
+use crate::access::{ControlPlaneRoute, OpenGateways, PublicAddresses};
 use crate::api::Scope;
 use crate::{ClusterAccess, names};
 use futures_util::future::join_all;
@@ -119,8 +119,13 @@ impl<R: JobRunner> ClusterAccess<R> {
 
     /// Notes which members respond or are connected. A new member replicates the log at once, but may serve clients
     /// only after etcd's request timeout, if its own announcement reached it in a snapshot.
-    pub(crate) async fn note_members(&self, addresses: &PublicAddresses) -> Result<(), ApiError> {
-        let route = self.route(addresses, None).await?;
+    pub(crate) async fn note_members(
+        &self,
+        addresses: &PublicAddresses,
+        gateways: &OpenGateways,
+    ) -> Result<(), ApiError> {
+        let mut route = self.route(addresses, None).await?;
+        route.gateways = Some(gateways.clone());
         let (membership, mut metrics) = Box::pin(self.membership(&route, addresses)).await?;
         if metrics.is_none() && membership.statuses.len() < membership.members.len() {
             let gateway = self.local_etcd(&route, addresses).await?;
