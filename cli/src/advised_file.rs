@@ -173,6 +173,7 @@ pub(crate) fn write_copy(path: &Path, changed: Option<&ManifestText>) -> Result<
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_manifest::manifest::ProviderKind::{Aws, Gcp, Hetzner};
     use quorate_planning::advice::single_changes;
     use quorate_planning::data::PlanningData;
 
@@ -185,11 +186,13 @@ mod tests {
     fn every_change_is_written_into_the_text_and_keeps_its_comments() {
         let blocks = include_str!("../../scenarios/manifests/three-clouds.yaml");
         let lines = include_str!("../../scenarios/manifests/two-providers.yaml");
+        let mut data = PlanningData::built_in();
+        data.terms.allowed_providers = [Hetzner, Aws, Gcp].into();
         for text in [blocks, lines, &lines.replace('\n', "\r\n")] {
             let manifest = quorate_claudie::load(text.as_bytes(), None)
                 .manifest
                 .unwrap();
-            for change in single_changes(&manifest.into(), &PlanningData::built_in(), 1) {
+            for change in single_changes(&manifest.into(), &data, 1) {
                 let changed = text_of(text).patched(&change.patch);
                 let changed = changed.unwrap_or_else(|| panic!("{:?}", change.patch)).text;
                 let removes = change

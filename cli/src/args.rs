@@ -43,6 +43,8 @@ mod state;
 mod support;
 #[cfg(all(test, feature = "live", feature = "reports"))]
 mod surface;
+#[cfg(feature = "reports")]
+mod terms;
 
 pub(crate) use chaos::{ChaosArgs, ReplayArgs, ScenarioWorld};
 #[cfg(feature = "live")]
@@ -94,6 +96,8 @@ pub(crate) use sim::{FakeCloudVendor, SimCommand, SimServeArgs};
 pub(crate) use state::{StateCommand, StateDirArgs};
 #[cfg(feature = "live")]
 pub(crate) use support::{BundleArgs, SshArgs};
+#[cfg(feature = "reports")]
+pub(crate) use terms::TermsArgs;
 
 use crate::exit::{CHAOS_CODES, CHECK_CODES, PLAN_CODES, TABLE};
 use clap::{ArgAction, Parser, Subcommand};

@@ -7,12 +7,12 @@ mod show;
 mod table_files;
 mod update;
 
-use crate::args::DataCommand as Command;
+use crate::args::{DataCommand as Command, TermsArgs};
 use crate::calendar;
 use crate::exit::Exit;
 use crate::terminal;
 use error::{TablesError, list_mistakes};
-use quorate_planning::data::{DataDate, DataTables, PlanningData, STALE_DAYS};
+use quorate_planning::data::{DataDate, DataTables, PlanningData, ProviderTerms, STALE_DAYS};
 use serde_json::json;
 use std::path::Path;
 use table_files::TableFiles;
@@ -45,6 +45,25 @@ pub(crate) fn today() -> DataDate {
 pub(crate) fn load(dir: Option<&Path>) -> Result<PlanningData, Exit> {
     let tables = files(dir).and_then(|files| Ok(files.tables()?));
     Ok(tables.map_err(TablesError::report)?.data())
+}
+
+/// Loads the tables, and adds the terms from the command line. Refuses a currency without an exchange rate.
+pub(crate) fn load_with(dir: Option<&Path>, terms: &TermsArgs) -> Result<PlanningData, Exit> {
+    let mut data = load(dir)?;
+    let currency = terms.currency.unwrap_or_default();
+    if data.rate(currency).is_none() {
+        terminal::error(&format!(
+            "no exchange rate is known for {currency}: add a row with base EUR and quote \
+             {currency} to rates.csv, and pass its directory with --data"
+        ));
+        return Err(Exit::Failed);
+    }
+    data.terms = ProviderTerms {
+        currency,
+        waived_egress: terms.waive_egress.iter().copied().collect(),
+        allowed_providers: terms.providers.iter().copied().collect(),
+    };
+    Ok(data)
 }
 
 fn check(dir: Option<&Path>, as_json: bool) -> Result<Exit, TablesError> {

@@ -84,7 +84,7 @@ pub(crate) fn chaos_html(
     let failures = played.into_iter().zip(&recorded);
     let failures = failures.filter_map(|(runs, run)| RecordedFailure::of(runs, run));
     // Runs need no prices: a mistake in the user's tables is printed, and the page says that it has none.
-    let data = data::load(args.data.as_deref()).ok();
+    let data = data::load_with(args.data.as_deref(), &args.terms).ok();
     let opening = suite_opening(manifest, data.as_ref(), failures.collect());
     let page = Page {
         title: manifest.metadata.name.clone(),

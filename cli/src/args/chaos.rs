@@ -89,6 +89,9 @@ pub(crate) struct ChaosArgs {
     /// Do not show progress
     #[arg(long)]
     pub(crate) no_progress: bool,
+    #[cfg(feature = "reports")]
+    #[command(flatten)]
+    pub(crate) terms: super::TermsArgs,
     #[command(flatten)]
     pub(crate) gate: GateArgs,
     #[command(flatten)]

@@ -56,7 +56,7 @@ const FLAGS: [(&str, &str, &str); 19] = [
         "yes plan confirm lost-provider force-quorum",
     ),
     ("chaos", "Runs", "failure world seeds seed jobs"),
-    ("chaos", "Advice", "advice write-advice"),
+    ("chaos", "Advice", "advice write-advice provider"),
     ("chaos", "Reports", "json junit html md base sarif"),
     (
         "chaos",
@@ -72,7 +72,7 @@ const FLAGS: [(&str, &str, &str); 19] = [
         "Changes",
         "change seeds fail-on-irreversible comment",
     ),
-    ("report", "Advice", "advice write-advice"),
+    ("report", "Advice", "advice write-advice provider"),
     ("report", "Output", "full section html md json csv"),
     ("report", "Existing clusters", EXISTING),
     ("report", "Objectives for existing clusters", OBJECTIVES),

@@ -44,7 +44,7 @@ impl ReviewedDesigns {
             }
             Some(file) => manifest_before(file, args)?,
         };
-        let data = data::load(args.data.as_deref())?;
+        let data = data::load_with(args.data.as_deref(), &args.terms)?;
         Ok(Self { now, before, data })
     }
 

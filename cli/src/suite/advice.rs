@@ -15,7 +15,7 @@ use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::count_text;
 use quorate_manifest::text::plain;
 use quorate_planning::advice::{
-    CandidateChange, FailurePlayer, SuiteTrial, longer_changes, single_changes,
+    CandidateChange, FailurePlayer, SuiteTrial, longer_changes, provider_limits, single_changes,
 };
 use quorate_planning::data::PlanningData;
 use std::cell::OnceCell;
@@ -29,7 +29,7 @@ pub(crate) fn advice(
     files: &[CheckedInput],
     campaign: &ChaosCampaign,
 ) -> Result<String, Exit> {
-    let data = data::load(args.data.as_deref())?;
+    let data = data::load_with(args.data.as_deref(), &args.terms)?;
     let bar = bar(args, scenarios.len());
     let played: Vec<_> = scenarios.iter().zip(&campaign.suites).collect();
     let mut out = String::new();
@@ -154,7 +154,7 @@ impl AdvisedManifest {
         });
         let Some((change, trial)) = found else {
             let none = format!("none of {} is enough", count_text(tried, "change"));
-            return match harmful {
+            let result = match harmful {
                 Some((change, broken)) => {
                     format!(
                         "{none}; with \"{change}\" the cluster survives this failure, but not \
@@ -163,6 +163,8 @@ impl AdvisedManifest {
                 }
                 None => none,
             };
+            let limits = provider_limits(&self.changes.manifest, data);
+            return format!("{result}\n{limits}");
         };
         let text = self
             .text

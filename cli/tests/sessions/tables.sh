@@ -58,7 +58,8 @@ for time in 2019-06-02T18:45:00Z 2019-06-02; do
   mistake "\`$time\`" 2018-05-24 May "$time"
 done
 table rates base,quote,rate,date,source,evidence EUR,USD,1.5,2026,bank,read
-mistake 'how many dollars a euro is worth' ,1.5, ,0,
+mistake 'write three letters' USD dollars
+mistake 'how many USD a euro is worth' ,1.5, ,0,
 mistake 'write a number, like' ,1.5, ,, ,0.0416,
 mistake "write \`EUR" EUR GBP
 mv own/rates.csv own/bank.csv

@@ -105,6 +105,11 @@ impl LimitCheck<'_> {
                 self.at_most((&path, "perPod"), traffic.per_pod, RATE_MAX);
                 self.at_most((&path, "response"), traffic.response, MEMORY_MAX);
             }
+            if let Some(size) = workload.call_size {
+                let path = path.field("callSize");
+                self.at_most((&path, "request"), size.request, MEMORY_MAX);
+                self.at_most((&path, "response"), size.response, MEMORY_MAX);
+            }
             let (Some(data), path) = (workload.data, path.field("data")) else {
                 continue;
             };

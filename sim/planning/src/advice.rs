@@ -16,6 +16,7 @@ mod section;
 mod trial;
 
 pub use candidates::{CandidateChange, longer_changes, single_changes};
+pub use moves::provider_limits;
 pub use patch::{PatchOperation, apply};
 pub use trial::{FailurePlayer, SuiteTrial};
 
@@ -73,6 +74,8 @@ pub struct Advice {
     pub front: Vec<DesignFigures>,
     /// Designs that were evaluated.
     pub looked_at: usize,
+    /// The sentences that say at which providers new machines were considered.
+    pub provider_limits: String,
     /// The currency of the prices.
     pub currency: Currency,
 }
@@ -164,6 +167,7 @@ pub fn advice(
         proposals,
         front: pareto_front(&search.tried),
         looked_at: search.tried.len(),
+        provider_limits: provider_limits(manifest, data),
         currency: search.options.currency,
     }
 }

@@ -24,7 +24,7 @@ pub use simulated::SimulatedChange;
 use crate::availability;
 use crate::data::{Currency, MONTH_HOURS, PlanningData};
 use crate::design::Design;
-use crate::price::{PriceOptions, missing_in_either, normal_month};
+use crate::price::{missing_in_either, normal_month};
 use crate::progress::ReportProgress;
 use planned::{PlannedChange, planned_change};
 use quorate_manifest::manifest::Manifest;
@@ -160,7 +160,7 @@ pub fn forecast_change(
     let designs = [&before, &planned];
     let walked = plan_risk::plan_risk(&plan, &designs, &rates(&designs, data));
     let after = Design::of(new)?;
-    let currency = PriceOptions::default().currency;
+    let currency = data.terms.currency;
     let month = |design: &Design| normal_month(design, data, currency);
     let (old_month, new_month) = (month(&before), month(&after));
     let both = old_month.beside(&new_month, data, currency);

@@ -8,6 +8,7 @@
 
 mod age;
 mod calendar;
+mod currency;
 mod encoding;
 mod file_names;
 mod local_format;
@@ -15,24 +16,27 @@ mod machines;
 mod read;
 mod table;
 mod tables;
+mod terms;
 mod time_zones;
 mod values;
 mod vendor;
 
 pub(crate) use age::word;
 pub use age::{AgedRow, STALE_DAYS, UsedRow};
+pub use currency::Currency;
 pub use encoding::decode;
 pub use file_names::{FileUse, table_names};
 pub use machines::{MAIN_REGIONS, MachinePrices};
 pub use table::{DataError, DataRow, DataTable};
 pub use tables::{DataTables, RowChange};
+pub use terms::ProviderTerms;
 pub use vendor::{VendorList, vendor_rows};
 
 use quorate_manifest::manifest::ProviderKind;
 use quorate_model::catalog::normal_name;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::fmt;
+use std::collections::BTreeMap;
 
 /// A day, or only a month or a year: `2026-08-03`, `2026-08`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
@@ -74,27 +78,6 @@ pub enum SourceEvidence {
     /// From memory and not checked: replace it before a decision depends on it.
     #[serde(rename = "general knowledge")]
     GeneralKnowledge,
-}
-
-/// Currencies of prices, by ISO 4217.
-#[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
-#[serde(rename_all = "UPPERCASE")]
-pub enum Currency {
-    /// Euro.
-    Eur,
-    /// US dollar.
-    Usd,
-}
-
-impl fmt::Display for Currency {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(match self {
-            Self::Eur => "EUR",
-            Self::Usd => "USD",
-        })
-    }
 }
 
 /// A parameter of an estimate, with its range.
@@ -262,7 +245,7 @@ pub enum BilledItem {
     Zone,
 }
 
-/// All tables.
+/// All tables, and the user's terms.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PlanningData {
     /// Parameters of estimates, by key.
@@ -275,8 +258,10 @@ pub struct PlanningData {
     pub egress: Vec<EgressPrice>,
     /// Prices of addresses, disks, zones.
     pub others: Vec<OtherPrice>,
-    /// Dollars for one euro, with the source.
-    pub dollars_for_euro: (f64, DataSource),
+    /// The value of one euro in each other currency, with the source.
+    pub rates: BTreeMap<Currency, (f64, DataSource)>,
+    /// The user's terms with providers.
+    pub terms: ProviderTerms,
 }
 
 impl PlanningData {
@@ -328,15 +313,24 @@ impl PlanningData {
         rows.max_by_key(|row| row.region.is_some())
     }
 
-    /// An amount in another currency, by the rate of the table.
+    /// The value of one euro in a currency, if the tables have it.
+    #[must_use]
+    pub fn rate(&self, currency: Currency) -> Option<f64> {
+        let listed = self.rates.get(&currency).map(|row| row.0);
+        listed.or((currency == Currency::Eur).then_some(1.0))
+    }
+
+    /// An amount in another currency, by the rates of the table.
+    ///
+    /// # Panics
+    /// If one of the currencies has no rate.
     #[must_use]
     pub fn exchange(&self, amount: f64, from: Currency, to: Currency) -> f64 {
-        let dollars = self.dollars_for_euro.0;
-        match (from, to) {
-            (Currency::Eur, Currency::Usd) => amount * dollars,
-            (Currency::Usd, Currency::Eur) => amount / dollars,
-            (Currency::Eur, Currency::Eur) | (Currency::Usd, Currency::Usd) => amount,
+        if from == to {
+            return amount;
         }
+        let rate = |currency| self.rate(currency).expect("a currency in use has a rate");
+        amount / rate(from) * rate(to)
     }
 }
 

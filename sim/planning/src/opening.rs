@@ -39,7 +39,7 @@ pub fn suite_opening(
     failures.sort_by_key(|failure| failure.impact.rank());
     let design = Design::of(manifest).ok();
     let priced =
-        (design.zip(data)).map(|(it, data)| (price(&it, data, &PriceOptions::default()), data));
+        (design.zip(data)).map(|(it, data)| (price(&it, data, &PriceOptions::of(data)), data));
     let answers = [survival(&failures), downtime(&failures)];
     let mut answers = answers.map(|it| doubted(it, manifest)).to_vec();
     answers.push(cost_answer(priced.as_ref().map(|(it, data)| (it, *data))));

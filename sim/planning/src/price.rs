@@ -11,18 +11,21 @@ mod disks;
 mod flows;
 mod missing;
 mod month;
+mod not_included;
 mod replication;
 mod section;
 mod side_by_side;
 mod tariff;
 mod traffic;
 mod unpriced;
+mod workload_traffic;
 mod zone;
 
 pub use disks::{PoolDisk, pool_disks};
 pub(crate) use missing::missing_in_either;
 pub use missing::missing_sentence;
 pub(crate) use month::normal_month;
+pub(crate) use not_included::not_included;
 pub(crate) use section::price_cell;
 pub use tariff::TierStep;
 pub use traffic::TrafficPurpose;
@@ -51,6 +54,17 @@ impl Default for PriceOptions {
             currency: Currency::Eur,
             failover_hours: None,
             today: None,
+        }
+    }
+}
+
+impl PriceOptions {
+    /// The default options, with the currency that the user has chosen.
+    #[must_use]
+    pub fn of(data: &PlanningData) -> Self {
+        Self {
+            currency: data.terms.currency,
+            ..Self::default()
         }
     }
 }
@@ -230,9 +244,10 @@ pub fn price(design: &Design, data: &PlanningData, options: &PriceOptions) -> De
     for line in months.iter().flatten().flat_map(|month| &month.lines) {
         used.extend(line.rows.iter().cloned());
     }
-    let foreign = |month: &&&MonthPrice| month.totals.keys().any(|one| *one != options.currency);
-    if months.iter().flatten().any(|month| foreign(&month)) {
-        used.insert(data.rate_used());
+    let billed = months.iter().flatten().flat_map(|it| it.totals.keys());
+    for foreign in billed.filter(|it| **it != options.currency) {
+        used.extend(data.rate_used(*foreign));
+        used.extend(data.rate_used(options.currency));
     }
     let aged = options.today.as_ref().map_or_else(Vec::new, |today| {
         let old = used

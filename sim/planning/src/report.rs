@@ -155,7 +155,7 @@ fn report_of(
     let capacity = capacity(&design)?;
     let priced = PriceOptions {
         today: Some(options.today.clone()),
-        ..PriceOptions::default()
+        ..PriceOptions::of(data)
     };
     let mut objectives = objectives::loss_objectives(&design, &failures);
     objectives.extend(objectives::availability_objective(&design, &availability));

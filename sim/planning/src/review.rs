@@ -35,7 +35,7 @@ pub fn section(
     now: &Arc<Manifest>,
     data: &PlanningData,
 ) -> Result<PageSection, MeshFull> {
-    let options = PriceOptions::default();
+    let options = PriceOptions::of(data);
     let now = ReviewedDesign::of(now, data, &options)?;
     let before = before.map(|before| ReviewedDesign::of(before, data, &options));
     let before = before.transpose()?;

@@ -24,3 +24,7 @@ printf '%s\n' provider,region,item,price,per,currency,notes,date,source,evidence
   "aws,xx-north-9,$item,0.1,GB-month,USD,,2026,bill,read" >own/prices.csv
 says 'A normal month costs' "${last[@]}" --data own
 [[ $message != *'No price is known'* ]]
+
+refused 'quote CHF' quorate report shop.yaml --data own --currency chf
+printf '%s\n' base,quote,rate,date,source,evidence EUR,CHF,0.9,2026,bank,read >own/rates.csv
+says CHF "${last[@]}"

@@ -46,6 +46,7 @@ pub(super) fn add_to(
         needs: std::mem::take(&mut entry.needs),
         operator: entry.operator.take(),
         min_available: entry.min_available.or(read.min_available),
+        call_size: entry.call_size,
         growth: entry.growth,
         ..read
     };

@@ -57,6 +57,11 @@ fn absurd_values_are_refused_at_their_place() {
     ] {
         refused(&[(path, value)], path);
     }
+    let call = json!({"request": "1k", "response": "9000Ti"});
+    refused(
+        &[("workloads/1/callSize", call)],
+        "workloads/1/callSize/response",
+    );
     let between = json!([{"type": "aws", "region": "a"}, {"type": "aws", "region": "b"}]);
     let far = json!([{"between": between, "rtt": long}]);
     refused(&[("distances", far)], "distances/0/rtt");

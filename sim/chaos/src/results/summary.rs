@@ -20,7 +20,7 @@ pub fn summary(campaign: &ChaosCampaign, width: Width) -> String {
     for line in unknown::statements(campaign) {
         let _ = writeln!(out, "? {}", plain(&line));
     }
-    for line in unknown::not_tested(campaign) {
+    for line in unknown::all_not_tested(campaign) {
         let _ = writeln!(out, "{}: {}", unknown::NOT_TESTED, plain(&line));
     }
     for suite in suite_results(campaign) {

@@ -58,6 +58,17 @@ pub(super) fn not_tested(campaign: &ChaosCampaign) -> BTreeSet<String> {
         .collect()
 }
 
+/// The same for the complete results, which also say that a move to a second account proves no exit.
+pub(super) fn all_not_tested(campaign: &ChaosCampaign) -> BTreeSet<String> {
+    let mut statements = not_tested(campaign);
+    let mut failures = campaign.suites.iter().filter(|it| it.demand.is_some());
+    if failures.any(|it| it.scenario == "provider-left") {
+        let exit = "an exit to another provider; the second account is at the same vendor";
+        statements.insert(exit.to_owned());
+    }
+    statements
+}
+
 /// The sentences that qualify the verdict.
 pub(super) fn reservations(campaign: &ChaosCampaign) -> Vec<String> {
     let mut texts = Vec::new();
@@ -77,10 +88,38 @@ pub(super) fn reservations(campaign: &ChaosCampaign) -> Vec<String> {
 
 /// All of it for a page. None if the verdict covers everything.
 pub(super) fn section(campaign: &ChaosCampaign) -> Option<PageSection> {
-    let omitted = not_tested(campaign).into_iter();
+    let omitted = all_not_tested(campaign).into_iter();
     let omitted = omitted.map(|it| PageBlock::Text(format!("{NOT_TESTED}: {it}")));
     let unknown = statements(campaign).into_iter().map(PageBlock::Caution);
     let blocks: Vec<PageBlock> = unknown.chain(omitted).collect();
     let title = "What the verdict does not cover";
     (!blocks.is_empty()).then(|| PageSection::new("unknown", title, "", blocks))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::results::ScenarioRuns;
+    use crate::suite::FailureDemand;
+    use quorate_manifest::time::Span;
+
+    #[test]
+    fn move_to_a_second_account_is_not_reported_as_an_exit() {
+        for (name, is_mentioned) in [("provider-left", true), ("provider-aws", false)] {
+            let runs = ScenarioRuns {
+                scenario: name.to_owned(),
+                demand: Some(FailureDemand {
+                    asked: true,
+                    within: Span::ZERO,
+                }),
+                ..ScenarioRuns::default()
+            };
+            let campaign = ChaosCampaign {
+                suites: vec![runs],
+                ..ChaosCampaign::default()
+            };
+            let text = format!("{:?}", section(&campaign).map(|it| it.blocks));
+            assert_eq!(text.contains("Not tested: an exit"), is_mentioned, "{text}");
+        }
+    }
 }

@@ -105,6 +105,7 @@ fn suite_says_that_it_does_not_move_local_volumes() {
         "replacing all worker nodes is not simulated, because the local volumes of db cannot move";
     let with_data = left_out(&cluster("count: 2", "{ name: db, data: { size: 1Gi } }"));
     assert_eq!(with_data[0], sentence);
+    assert!(with_data[1].starts_with("leaving a provider is not simulated"));
     let without = left_out(&cluster("count: 2", "{ name: db }"));
     assert!(
         without.iter().all(|it| !it.contains("worker")),

@@ -40,7 +40,7 @@ pub fn single_changes(
     let mut changes = Vec::new();
     // The search of a report has these only where the names are lost with machines.
     let steps = possible_changes(manifest, data).into_iter();
-    for step in steps.chain(second_dns_provider(manifest)) {
+    for step in steps.chain(second_dns_provider(manifest, data)) {
         let Some(tried) = search.try_change(&start, step) else {
             continue;
         };
@@ -94,6 +94,7 @@ pub fn longer_changes(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_manifest::manifest::ProviderKind::{Aws, Gcp, Hetzner};
     use quorate_manifest::manifest::load;
 
     const TWO: &str = include_str!("../../../../scenarios/manifests/two-providers.yaml");
@@ -117,7 +118,9 @@ mod tests {
     #[test]
     fn single_changes_are_valid_and_the_cheapest_comes_first() {
         let manifest = Arc::new(load(TWO.as_bytes(), None).manifest.expect("a manifest"));
-        let changes = single_changes(&manifest, &PlanningData::built_in(), 1);
+        let mut data = PlanningData::built_in();
+        data.terms.allowed_providers = [Hetzner, Aws, Gcp].into();
+        let changes = single_changes(&manifest, &data, 1);
         assert!(changes.len() > 10, "{}", changes.len());
         let prices: Vec<f64> = changes.iter().filter_map(|one| one.figures.more).collect();
         assert!(prices.is_sorted(), "{prices:?}");

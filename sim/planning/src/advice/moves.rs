@@ -1,6 +1,6 @@
 //! Possible changes of a manifest, one at a time, as JSON Patches.
 //!
-//! Regions are those that the manifest uses, and one for each cloud with a price list. A new pool
+//! Regions are those that the manifest uses, and one for each other allowed cloud. A new pool
 //! copies the largest pool of its role, with the cheapest machine type that is as large. Does not
 //! know whether a change is an improvement.
 
@@ -13,6 +13,7 @@ mod regions;
 mod second_dns_provider;
 mod settings;
 
+pub use regions::provider_limits;
 pub(super) use second_dns_provider::second_dns_provider;
 
 use super::PatchOperation;
@@ -60,7 +61,7 @@ pub(super) fn possible_changes(manifest: &Manifest, data: &PlanningData) -> Vec<
             .iter()
             .any(|dns| dns.provider == pool.provider)
     }) {
-        moves.extend(second_dns_provider(manifest));
+        moves.extend(second_dns_provider(manifest, data));
     }
     storage(manifest, &mut moves);
     workloads(manifest, &mut moves);

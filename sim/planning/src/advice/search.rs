@@ -74,7 +74,7 @@ impl<'a> DesignSearch<'a> {
         Self {
             data,
             seed,
-            options: PriceOptions::default(),
+            options: PriceOptions::of(data),
             now: None,
             elections: Elections::default(),
             seen: BTreeSet::new(),

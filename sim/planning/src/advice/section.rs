@@ -24,7 +24,11 @@ impl Advice {
         blocks.push(PageBlock::Table(self.front_table()));
         let first = self.proposals.first();
         let limit = first.and_then(|it| it.only_for_new_cluster.clone());
-        let lead: Vec<_> = [self.lead()].into_iter().chain(limit).collect();
+        let mut lead: Vec<_> = [self.lead()].into_iter().chain(limit).collect();
+        match self.reachable {
+            true => blocks.insert(1, PageBlock::Text(self.provider_limits.clone())),
+            false => lead.push(self.provider_limits.clone()),
+        }
         PageSection::new("advice", "Advice", lead.join(" "), blocks)
     }
 
@@ -229,6 +233,7 @@ mod tests {
             reachable: true,
             front: Vec::new(),
             looked_at: 2,
+            provider_limits: String::new(),
             currency: Currency::Eur,
         };
         let section = advice.section();

@@ -4,7 +4,7 @@ use super::search::{is_better, rank};
 use super::*;
 use crate::price::PriceOptions;
 use crate::recovery::Elections;
-use quorate_manifest::manifest::load;
+use quorate_manifest::manifest::{ProviderKind, load};
 use std::collections::BTreeSet;
 
 const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
@@ -41,6 +41,36 @@ fn unknown_price_is_never_preferred() {
     let front = pareto_front(&[unknown, now, cheaper]);
     let prices: Vec<f64> = front.iter().map(|point| point.monthly).collect();
     assert_eq!(prices, [900.0]);
+}
+
+#[test]
+fn advice_adds_machines_only_at_allowed_providers() {
+    use ProviderKind::{Azure, Digitalocean, Gcp, Hetzner, Ovh};
+    let text = include_str!("../../../../scenarios/manifests/two-providers.yaml");
+    let manifest = load(text.as_bytes(), None).manifest.expect("a manifest");
+    let mut data = PlanningData::built_in();
+    for (allowed, expected) in [
+        (vec![], ["aws", "htz"]),
+        (vec![Hetzner, Digitalocean], ["digitalocean", "htz"]),
+        (vec![Azure, Gcp, Ovh], ["azure", "gcp"]),
+    ] {
+        data.terms.allowed_providers = allowed.into_iter().collect();
+        let mut grown = BTreeSet::new();
+        for change in moves::possible_changes(&manifest, &data) {
+            let changed = apply(&manifest, &change.patch).into_iter();
+            for pool in changed.flat_map(|it| it.spec.node_pools) {
+                let mut pools = manifest.spec.node_pools.iter();
+                let before = pools.find(|it| it.name == pool.name);
+                if before.is_none_or(|it| it.node_range().0 < pool.node_range().0) {
+                    grown.insert(pool.provider);
+                }
+            }
+        }
+        assert_eq!(Vec::from_iter(grown), expected);
+    }
+    let limits = provider_limits(&manifest, &data);
+    assert!(limits.contains("only at gcp, azure;"), "{limits}");
+    assert!(limits.ends_with("new machines at ovh."), "{limits}");
 }
 
 #[test]

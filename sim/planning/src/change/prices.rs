@@ -2,9 +2,7 @@
 
 use crate::data::{Currency, PlanningData};
 use crate::design::Design;
-use crate::price::{
-    MonthPrice, PriceOptions, missing_in_either, missing_sentence, normal_month, price_cell,
-};
+use crate::price::{MonthPrice, missing_in_either, missing_sentence, normal_month, price_cell};
 use quorate_manifest::manifest::Manifest;
 use std::sync::Arc;
 
@@ -15,7 +13,7 @@ pub fn price_sentence(
     after: &Arc<Manifest>,
     data: &PlanningData,
 ) -> Option<String> {
-    let currency = PriceOptions::default().currency;
+    let currency = data.terms.currency;
     let month = |manifest| Some(normal_month(&Design::of(manifest).ok()?, data, currency));
     let (before, after) = (before.and_then(month), month(after)?);
     let missing = missing_in_either([before.as_ref().unwrap_or(&after), &after]);

@@ -1,6 +1,6 @@
 //! The age of rows, and the rows behind a result.
 
-use super::{BilledItem, DataDate, DataSource, DataTable, PlanningData, SourceEvidence};
+use super::{BilledItem, Currency, DataDate, DataSource, DataTable, PlanningData, SourceEvidence};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -60,7 +60,7 @@ impl PlanningData {
         rows.extend(self.machines.all().map(super::MachinePrice::used));
         rows.extend(self.egress.iter().map(super::EgressPrice::used));
         rows.extend(self.others.iter().map(super::OtherPrice::used));
-        rows.push(self.rate_used());
+        rows.extend(self.rates.keys().filter_map(|it| self.rate_used(*it)));
         rows.sort();
         rows.dedup();
         rows
@@ -73,14 +73,14 @@ impl PlanningData {
         rows.filter_map(|row| row.older_than(days, today)).collect()
     }
 
-    /// The exchange rate as a row.
+    /// The exchange rate of a currency as a row. The euro has none.
     #[must_use]
-    pub fn rate_used(&self) -> UsedRow {
-        UsedRow {
+    pub fn rate_used(&self, currency: Currency) -> Option<UsedRow> {
+        Some(UsedRow {
             table: DataTable::Rates,
-            row: "EUR USD".to_owned(),
-            source: self.dollars_for_euro.1.clone(),
-        }
+            row: format!("EUR {currency}"),
+            source: self.rates.get(&currency)?.1.clone(),
+        })
     }
 }
 

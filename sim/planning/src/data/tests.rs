@@ -29,7 +29,7 @@ fn built_in_tables_are_valid() {
             .windows(2)
             .all(|pair| pair[0].start <= pair[1].start)
     );
-    let euros = data.exchange(data.dollars_for_euro.0, Currency::Usd, Currency::Eur);
+    let euros = data.exchange(data.rates[&Currency::Usd].0, Currency::Usd, Currency::Eur);
     assert!((euros - 1.0).abs() < 1e-12);
 }
 

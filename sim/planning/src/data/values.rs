@@ -145,22 +145,30 @@ fn incident(cells: &mut RowReader<'_>) -> Incident {
     }
 }
 
-fn rate(cells: &mut RowReader<'_>) -> (f64, DataSource) {
-    for (column, word) in [("base", "EUR"), ("quote", "USD")] {
-        if cells.cell(column) != word {
-            let cell = cells.cell(column);
-            cells.wrong(
-                column,
-                format!("`{cell}` is not a known value"),
-                format!("write `{word}`"),
-            );
-        }
+fn rate(cells: &mut RowReader<'_>) -> (Currency, (f64, DataSource)) {
+    let base = cells.cell("base");
+    if base.parse::<Currency>() != Ok(Currency::Eur) {
+        cells.wrong(
+            "base",
+            format!("`{base}` is not a known value"),
+            "write `EUR`",
+        );
+    }
+    let code = cells.cell("quote");
+    let quote = code.parse().unwrap_or(Currency::Eur);
+    if quote == Currency::Eur {
+        let message = format!("`{code}` is not the code of a currency other than the euro");
+        cells.wrong("quote", message, "write three letters, like `USD`");
     }
     let rate = cells.number("rate");
     if rate <= 0.0 && cells.mistakes.is_empty() {
-        cells.wrong("rate", "is zero", "write how many dollars a euro is worth");
+        cells.wrong(
+            "rate",
+            "is zero",
+            format!("write how many {quote} a euro is worth"),
+        );
     }
-    (rate, cells.source())
+    (quote, (rate, cells.source()))
 }
 
 /// Finds the errors of a row.

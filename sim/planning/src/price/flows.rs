@@ -1,4 +1,4 @@
-//! Outgoing traffic of each machine over some hours, in GB: answers, copies of data, and etcd.
+//! Outgoing traffic of each machine over some hours, in GB: answers, calls, copies of data, and etcd.
 //!
 //! Incoming traffic costs nothing at any provider in the tables. Traffic between kubelets and API
 //! servers is small and left out. An answer goes from the pod's node through the mesh to the entry
@@ -10,6 +10,7 @@ use crate::data::PlanningData;
 use crate::design::{Design, LostParts};
 use crate::placement::PodPlacement;
 use quorate_manifest::manifest::{Role, Workload};
+use quorate_manifest::units::{Bytes, Rate};
 use quorate_model::timing::EtcdTiming;
 use quorate_model::topology::{Node, Topology};
 
@@ -56,6 +57,12 @@ impl<'a> TrafficModel<'a> {
         self.hours * 3_600.0
     }
 
+    /// The GB that messages of this rate and size take in the mesh, including its overhead.
+    pub(super) fn mesh_gb(&self, rate: Rate, size: Bytes) -> f64 {
+        let overhead = self.data.assumption("mesh.overhead").value;
+        rate.0 as f64 / 1_000.0 * size.0 as f64 * self.seconds() * overhead / 1e9
+    }
+
     /// Remaining machines with this role.
     pub(super) fn alive(&self, role: Role) -> Vec<(&str, ProviderZone)> {
         let nodes = self
@@ -74,14 +81,17 @@ impl<'a> TrafficModel<'a> {
         for (at, workload) in self.topology().manifest.spec.workloads.iter().enumerate() {
             let homes = self.pod_machines(at);
             self.answers(workload, &homes, &mut flows);
-            self.replication(workload, &homes, &mut flows);
+            let pods: u32 = self.placement.nodes_of(at).values().sum();
+            self.replication(workload, &homes, pods, &mut flows);
+            self.database_replication(workload, &homes, pods, &mut flows);
         }
+        self.calls(&mut flows);
         self.etcd(&mut flows);
         flows
     }
 
     /// The machines with pods of a workload, with their shares.
-    fn pod_machines(&self, workload: usize) -> Vec<PodMachine<'_>> {
+    pub(super) fn pod_machines(&self, workload: usize) -> Vec<PodMachine<'_>> {
         let nodes = self.placement.nodes_of(workload);
         let all: u32 = nodes.values().sum();
         let home = |(at, pods): (usize, u32)| {

@@ -34,6 +34,7 @@ impl TrafficModel<'_> {
         &self,
         workload: &Workload,
         homes: &[PodMachine<'_>],
+        pods: u32,
         flows: &mut TrafficVolumes,
     ) {
         let spec = &self.topology().manifest.spec;
@@ -43,6 +44,7 @@ impl TrafficModel<'_> {
         let Some(gb) = self.written(workload, data, flows) else {
             return;
         };
+        let gb = gb * times_stored(data, pods);
         let domains = self.domains(storage.spread);
         let copies = (storage.replicas as usize).min(domains.len());
         let others = copies.saturating_sub(1) as f64;
@@ -105,7 +107,7 @@ impl TrafficModel<'_> {
     }
 
     /// The GB that a workload writes for each copy, with the mesh's overhead.
-    fn written(
+    pub(super) fn written(
         &self,
         workload: &Workload,
         data: DataSet,
@@ -118,9 +120,7 @@ impl TrafficModel<'_> {
             );
             return None;
         };
-        let size = data.bytes_per_write().0 as f64;
-        let overhead = self.data.assumption("mesh.overhead").value;
-        Some(writes.0 as f64 / 1_000.0 * size * self.seconds() * overhead / 1e9)
+        Some(self.mesh_gb(writes, data.bytes_per_write()))
     }
 
     /// The traffic for replacing lost copies: to the remaining domains if they have room for all
@@ -149,9 +149,11 @@ impl TrafficModel<'_> {
         };
         let overhead = self.data.assumption("mesh.overhead").value;
         let senders = self.alive(Role::Worker);
-        for data in spec.workloads.iter().filter_map(|workload| workload.data) {
+        for workload in &spec.workloads {
+            let Some(data) = workload.data else { continue };
+            let bytes = data.size.0 as f64 * times_stored(data, workload.replicas);
             let share = copies as f64 * lost as f64 / before.len() as f64;
-            let gb = data.size.0 as f64 * overhead * share / 1e9 / senders.len() as f64;
+            let gb = bytes * overhead * share / 1e9 / senders.len() as f64;
             for (id, place) in &senders {
                 for (there, share) in &target {
                     flows.add(
@@ -165,6 +167,11 @@ impl TrafficModel<'_> {
         }
         flows
     }
+}
+
+/// The number of volumes that receive each write. Every pod of a database stores all of its data.
+fn times_stored(data: DataSet, pods: u32) -> f64 {
+    data.replication.map_or(1.0, |_| f64::from(pods))
 }
 
 /// The weighted sum of shares.

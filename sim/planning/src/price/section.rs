@@ -1,7 +1,7 @@
 //! The price of a design as a section of a report.
 
 use super::missing::{missing_sentence, missing_text};
-use super::{DesignPrice, MonthPrice, PriceGroup, PriceLine};
+use super::{DesignPrice, MonthPrice, PriceGroup, PriceLine, not_included};
 use crate::data::{Currency, MONTH_HOURS, PlanningData};
 use quorate_pages::{
     ChartDrawing, PageBlock, PageChart, PageSection, PageTable, TableCell, TableColumn,
@@ -98,10 +98,15 @@ impl DesignPrice {
         ));
         if !self.regimes.is_empty() {
             let text = self.regimes.join("; ");
-            let text = format!("Traffic between providers may cost less on request: {text}.");
+            let text = format!(
+                "Traffic between providers may cost less on request: {text}. If a provider has \
+                 waived its fee, use --waive-egress."
+            );
             blocks.push(PageBlock::Text(text));
         }
         blocks.extend(self.cautions().into_iter().map(PageBlock::Caution));
+        blocks.push(PageBlock::Heading("Not included".to_owned()));
+        blocks.push(PageBlock::Table(not_included()));
         PageSection::new("price", "Price", self.lead(), blocks)
     }
 
@@ -116,8 +121,19 @@ impl DesignPrice {
         total.at_least_if(!month.unknown.is_empty()).text
     }
 
+    /// ` (131.27 USD)`, to follow the total of a normal month, if all of it is billed in one other currency.
+    pub(crate) fn billed_text(&self) -> String {
+        let mut billed = self.normal.totals.iter().filter(|(_, sum)| **sum > 0.0);
+        match (billed.next(), billed.next()) {
+            (Some((currency, sum)), None) if *currency != self.currency => {
+                format!(" ({})", price_cell(*sum, *currency).text)
+            }
+            _ => String::new(),
+        }
+    }
+
     fn lead(&self) -> String {
-        let normal = self.total_text(&self.normal);
+        let normal = self.total_text(&self.normal) + &self.billed_text();
         let missing = missing_text(self.months().flat_map(|month| &month.unknown));
         let missing = missing_sentence(missing.as_deref());
         match &self.failover {
@@ -176,7 +192,7 @@ impl DesignPrice {
             let total = |month: &MonthPrice| month.totals.get(currency).copied().unwrap_or(0.0);
             table.push(self.total(format!("Total in {currency}"), *currency, total));
         }
-        if currencies.len() > 1 {
+        if currencies.iter().any(|it| *it != self.currency) {
             let name = format!("Total, all in {}", self.currency);
             table.push(self.total(name, self.currency, |month| month.total));
         }

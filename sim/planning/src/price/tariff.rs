@@ -106,15 +106,22 @@ pub(super) fn traffic_lines(
     let mut lines = Vec::new();
     for (way, senders) in &flows.gb {
         let tiers = tiers_of(way, data);
+        let receiver = way.there.as_ref();
+        if receiver.is_some_and(|it| data.terms.waives_egress(way.from.kind, it.kind)) {
+            let currency = tiers.first().map_or(Currency::Eur, |tier| tier.currency);
+            let gb = senders.values().sum();
+            let mut waived = line(way, gb, Some(free(gb, currency)));
+            waived.what.push_str(", fee waived");
+            lines.push(waived);
+            continue;
+        }
         let Some(first) = tiers.first() else {
             let flat = super::bill::flat_rate(manifest, &way.from.provider, way.from.kind);
             if flat.is_none() {
                 unknown.insert(unpriced(way));
             }
-            let (gb, per_gb) = (senders.values().sum(), Some(0.0));
-            let included =
-                flat.map(|currency| (vec![TierStep { gb, per_gb }], currency, Vec::new()));
-            lines.push(line(way, gb, included));
+            let gb = senders.values().sum();
+            lines.push(line(way, gb, flat.map(|currency| free(gb, currency))));
             continue;
         };
         let key = (
@@ -183,6 +190,12 @@ fn add_metered_lines(
 
 type PricedTraffic = (Vec<TierStep>, Currency, Vec<UsedRow>);
 
+/// Traffic that costs nothing, and does not count toward any tier.
+fn free(gb: f64, currency: Currency) -> PricedTraffic {
+    let per_gb = Some(0.0);
+    (vec![TierStep { gb, per_gb }], currency, Vec::new())
+}
+
 /// An item for traffic. The amount has only the tiers with a known price.
 fn line(way: &TrafficRoute, gb: f64, priced: Option<PricedTraffic>) -> PriceLine {
     let there = way
@@ -238,6 +251,7 @@ pub(super) fn discount_regimes(design: &Design, data: &PlanningData) -> Vec<Stri
         .collect();
     let rows = data.egress.iter().filter(|row| {
         row.to == EgressDestination::OtherProvider
+            && !data.terms.waived_egress.contains(&row.provider)
             && places.iter().any(|(kind, region)| {
                 let here = row
                     .from

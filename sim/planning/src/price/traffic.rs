@@ -24,6 +24,10 @@ pub enum TrafficPurpose {
     Rebuild,
     /// Between members of etcd: an estimate.
     Etcd,
+    /// From the primary of a database to its replicas.
+    Database,
+    /// Requests and responses between workloads.
+    Calls,
 }
 
 impl TrafficPurpose {
@@ -36,6 +40,8 @@ impl TrafficPurpose {
             Self::Replication => "storage replication",
             Self::Rebuild => "replica rebuild",
             Self::Etcd => "etcd (estimate)",
+            Self::Database => "database replication",
+            Self::Calls => "calls between workloads",
         }
     }
 }

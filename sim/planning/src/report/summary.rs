@@ -101,8 +101,9 @@ impl PlanningReport {
             (
                 "Cost",
                 format!(
-                    "A month costs {} before tax.{missing}{unverified}",
-                    cost.figure
+                    "A month costs {}{} before tax.{missing}{unverified}",
+                    cost.figure,
+                    self.price.billed_text()
                 ),
             ),
         ]);

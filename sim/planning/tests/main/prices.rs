@@ -1,5 +1,7 @@
 //! The price of a whole cluster, with known and unknown prices.
 
+mod workload_traffic;
+
 use crate::small_cluster::small_cluster;
 use quorate_manifest::manifest::{Manifest, load};
 use quorate_pages::{PageBlock, Tone};
@@ -210,6 +212,25 @@ fn totals_equal_the_sum_of_lines() {
             assert!((sum - month.total).abs() < 1e-6);
             assert_eq!(month.totals.len(), 2, "euros and dollars");
         }
+    }
+}
+
+#[test]
+fn totals_use_any_currency_that_has_a_rate() {
+    let rates = "base,quote,rate,date,source,evidence\n\
+        EUR,USD,1.25,2026,bank,read\nEUR,GBP,0.5,2026,bank,read\n";
+    let mut data = with("rates.csv", rates);
+    data.terms.currency = "gbp".parse().expect("a currency");
+    let price = priced(THREE_CLOUDS, &data, &PriceOptions::of(&data));
+    let totals = &price.normal.totals;
+    let pounds = totals[&Currency::Eur] * 0.5 + totals[&Currency::Usd] * 0.4;
+    assert!((price.normal.total - pounds).abs() < 1e-6);
+    assert_eq!(json!(price)["currency"], "GBP");
+    assert!(price.used.iter().any(|it| it.row == "EUR GBP"));
+    assert!(price.section(&data).lead.contains(" GBP before tax"));
+    assert_eq!(PlanningData::built_in().rate(price.currency), None);
+    for text in ["€", "pounds", "<b>", ""] {
+        assert!(text.parse::<Currency>().is_err(), "{text}");
     }
 }
 

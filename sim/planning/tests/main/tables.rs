@@ -1,7 +1,8 @@
 //! Tables for tests: the built-in assumptions, and a few invented outages.
 
 use quorate_planning::data::{
-    Assumption, DataDate, DataSource, Incident, MachinePrices, PlanningData, SourceEvidence,
+    Assumption, Currency, DataDate, DataSource, Incident, MachinePrices, PlanningData,
+    ProviderTerms, SourceEvidence,
 };
 
 fn source() -> DataSource {
@@ -55,7 +56,8 @@ pub(crate) fn data() -> PlanningData {
         machines: MachinePrices::default(),
         egress: Vec::new(),
         others: Vec::new(),
-        dollars_for_euro: (1.1, source()),
+        rates: [(Currency::Usd, (1.1, source()))].into(),
+        terms: ProviderTerms::default(),
     }
 }
 

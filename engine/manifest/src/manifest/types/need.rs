@@ -76,27 +76,39 @@ impl Workload {
     #[must_use]
     pub fn limited_traffic(&self, all: &[Self]) -> Option<Traffic> {
         let traffic = self.traffic.as_ref().filter(|it| it.per_pod.is_some())?;
-        let own = |workload: &Self| workload.traffic.as_ref().map_or(0, |it| it.rate.0);
-        let mut rates: Vec<u64> = all.iter().map(own).collect();
-        let rate_of = |called: &Self, rates: &[u64]| {
-            let calls = all.iter().zip(rates).flat_map(|(caller, rate)| {
-                let calls = caller.needs().filter(|need| called.is(*need));
-                calls.map(move |_| *rate)
-            });
-            calls.fold(own(called), u64::saturating_add)
-        };
-        // Each round follows the calls one step further, and no way is longer than all workloads.
-        for _ in all {
-            let next: Vec<u64> = all.iter().map(|one| rate_of(one, &rates)).collect();
-            if next == rates {
-                break;
-            }
-            rates = next;
-        }
         Some(Traffic {
-            rate: Rate(rate_of(self, &rates)),
+            rate: self.request_rate(&Self::callers(all)),
             ..traffic.clone()
         })
+    }
+
+    /// The workloads that have dependencies, each with the rate at which it calls every one of them.
+    #[must_use]
+    pub fn callers(all: &[Self]) -> Vec<(&Self, Rate)> {
+        let callers = all.iter().filter(|it| !it.needs.is_empty());
+        let mut callers: Vec<_> = callers.map(|it| (it, it.request_rate(&[]))).collect();
+        // Each round follows the calls one step further, and no chain is longer than all workloads.
+        for _ in all {
+            let next = callers
+                .iter()
+                .map(|&(it, _)| (it, it.request_rate(&callers)));
+            let next: Vec<_> = next.collect();
+            if next.iter().zip(&callers).all(|(new, old)| new.1 == old.1) {
+                break;
+            }
+            callers = next;
+        }
+        callers
+    }
+
+    /// The rate of the requests that it receives from clients and from these callers.
+    fn request_rate(&self, callers: &[(&Self, Rate)]) -> Rate {
+        let own = self.traffic.as_ref().map_or(0, |it| it.rate.0);
+        let calls = callers.iter().flat_map(|(caller, rate)| {
+            let calls = caller.needs().filter(|need| self.is(*need));
+            calls.map(move |_| rate.0)
+        });
+        Rate(calls.fold(own, u64::saturating_add))
     }
 }
 

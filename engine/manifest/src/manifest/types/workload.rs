@@ -113,6 +113,10 @@ pub struct Workload {
     /// call fails or is delayed, the response fails or is delayed too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub needs: Vec<String>,
+    /// The size of one call to this workload from a workload that lists it in `needs`. Planning
+    /// uses it to calculate the cost of traffic between zones and providers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub call_size: Option<CallSize>,
     /// The name of the operator workload that promotes a replica of this database. If set,
     /// `data.replication.failover` starts when Kubernetes reports the primary as not ready and an
     /// operator pod is running.
@@ -152,6 +156,7 @@ impl Workload {
             prefer: None,
             traffic: None,
             needs: Vec::new(),
+            call_size: None,
             operator: None,
             spread: None,
             min_available: None,
@@ -293,6 +298,16 @@ pub fn disruption_budget(replicas: u32, min_available: Option<u32>) -> u32 {
 
 fn one() -> u32 {
     1
+}
+
+/// The average size of a call from one workload to another.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct CallSize {
+    /// The size of the request that the caller sends.
+    pub request: Bytes,
+    /// The size of the response that the caller receives.
+    pub response: Bytes,
 }
 
 /// The preferred location of a workload.

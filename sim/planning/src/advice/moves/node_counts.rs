@@ -70,7 +70,10 @@ pub(super) fn workers(
                 vec![replace(format!("{path}/count"), json!(count - 1))],
             ));
         }
-        if let Some(bounds) = pool.autoscale.filter(|bounds| bounds.min < bounds.max) {
+        let mut providers = manifest.spec.providers.iter();
+        let is_allowed =
+            providers.any(|it| it.name == pool.provider && !data.terms.excludes(it.kind));
+        if let Some(bounds) = pool.autoscale.filter(|it| is_allowed && it.min < it.max) {
             let least = bounds.min + 1;
             moves.push(ManifestChange::new(
                 ChangedPart::setting(

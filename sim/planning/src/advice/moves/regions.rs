@@ -7,9 +7,10 @@ use crate::data::PlanningData;
 use quorate_manifest::manifest::{Manifest, ProviderKind};
 use quorate_model::catalog;
 use serde_json::json;
+use std::collections::BTreeSet;
 
 /// Images whose names the vendors do not change, for x86 processors.
-const IMAGES: [(ProviderKind, &str); 3] = [
+const IMAGES: [(ProviderKind, &str); 5] = [
     (ProviderKind::Hetzner, "ubuntu-24.04"),
     (
         ProviderKind::Aws,
@@ -19,6 +20,11 @@ const IMAGES: [(ProviderKind, &str); 3] = [
         ProviderKind::Gcp,
         "projects/ubuntu-os-cloud/global/images/family/ubuntu-2404-lts-amd64",
     ),
+    (
+        ProviderKind::Azure,
+        "Canonical:ubuntu-24_04-lts:server:latest",
+    ),
+    (ProviderKind::Digitalocean, "ubuntu-24-04-x64"),
 ];
 
 /// A region where machines could be.
@@ -34,6 +40,27 @@ pub(super) struct CandidateRegion {
     pub(super) new: Option<PatchOperation>,
 }
 
+/// The sentences that say at which providers advice adds machines, and which allowed ones it cannot use.
+#[must_use]
+pub fn provider_limits(manifest: &Manifest, data: &PlanningData) -> String {
+    let used: BTreeSet<ProviderKind> = places(manifest, data).iter().map(|it| it.kind).collect();
+    let unusable = &data.terms.allowed_providers - &used;
+    let [used, unusable] = [used, unusable].map(|kinds| {
+        let names: Vec<String> = kinds.iter().map(ToString::to_string).collect();
+        names.join(", ")
+    });
+    let limit = match used.is_empty() {
+        true => "No new machines were considered".to_owned(),
+        false => format!("New machines were considered only at {used}"),
+    };
+    let cause = match unusable.is_empty() {
+        true => String::new(),
+        false => format!(" Quorate knows no region and image for new machines at {unusable}."),
+    };
+    format!("{limit}; use --provider to list all providers that you allow.{cause}")
+}
+
+/// One region for each allowed provider.
 pub(super) fn places(manifest: &Manifest, data: &PlanningData) -> Vec<CandidateRegion> {
     let spec = &manifest.spec;
     let mut places: Vec<CandidateRegion> = Vec::new();
@@ -58,17 +85,20 @@ pub(super) fn places(manifest: &Manifest, data: &PlanningData) -> Vec<CandidateR
         }
     }
     let known: Vec<CandidateRegion> = places.clone();
+    places.retain(|place| !data.terms.excludes(place.kind));
     for (kind, image) in IMAGES {
-        let there = spec.providers.iter().any(|provider| provider.kind == kind);
-        let region = nearest_region(kind, &known, data).filter(|_| !there);
-        let Some(region) = region else { continue };
-        let name = serde_json::to_value(kind).expect("a name");
-        let name = name.as_str().expect("a name").to_owned();
+        let is_used = known.iter().any(|place| place.kind == kind);
+        if is_used || !data.terms.allowed_providers.contains(&kind) {
+            continue;
+        }
+        let Some(region) = nearest_region(kind, &known, data) else {
+            continue;
+        };
+        let declared = spec.providers.iter().find(|it| it.kind == kind);
+        let name = declared.map_or_else(|| kind.to_string(), |it| it.name.clone());
+        let new = add("/spec/providers/-", json!({"name": name, "type": kind}));
         places.push(CandidateRegion {
-            new: Some(add(
-                "/spec/providers/-",
-                json!({"name": name, "type": name}),
-            )),
+            new: declared.is_none().then_some(new),
             provider: name,
             kind,
             region,
@@ -86,7 +116,9 @@ fn nearest_region(
     data: &PlanningData,
 ) -> Option<String> {
     let regions = catalog::regions(kind).iter();
-    let regions = regions.filter(|region| data.machines.covers(kind, region.name));
+    // DigitalOcean has one price list for all regions.
+    let is_uniform = kind == ProviderKind::Digitalocean;
+    let regions = regions.filter(|region| is_uniform || data.machines.covers(kind, region.name));
     let way = |region: &&catalog::Region| -> u64 {
         let to = |place: &CandidateRegion| {
             catalog::rtt((place.kind, &place.region), (kind, region.name))

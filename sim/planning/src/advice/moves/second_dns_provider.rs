@@ -1,17 +1,22 @@
 //! All DNS names at a second provider. Resolvers ask the one that still answers.
 
 use super::{ChangedPart, ManifestChange, add};
+use crate::data::PlanningData;
 use quorate_manifest::manifest::{Dns, Manifest, Provider, ProviderKind};
 use serde_json::json;
 
 /// One change for each provider that could answer for the names, too. Without one, name servers are added.
-pub(in crate::advice) fn second_dns_provider(manifest: &Manifest) -> Vec<ManifestChange> {
+pub(in crate::advice) fn second_dns_provider(
+    manifest: &Manifest,
+    data: &PlanningData,
+) -> Vec<ManifestChange> {
     let spec = &manifest.spec;
     let Some(first) = spec.dns.first() else {
         return Vec::new();
     };
     let is_able = |provider: &&Provider| {
         provider.kind.has_dns()
+            && !data.terms.excludes(provider.kind)
             && ProviderKind::WITH_ADAPTER.contains(&provider.kind)
             && spec.checks_addresses(&provider.name)
             && spec.dns.iter().all(|dns| dns.provider != provider.name)

@@ -2,7 +2,7 @@
 
 use super::row_reader::RowReader;
 use super::{assumption, egress, incident, machine, other, rate, valid};
-use crate::data::{DataTable, DataTables, MachinePrices, PlanningData};
+use crate::data::{DataTable, DataTables, MachinePrices, PlanningData, ProviderTerms};
 
 impl DataTables {
     /// All rows as values.
@@ -11,7 +11,6 @@ impl DataTables {
     /// If a row is invalid; all rows are validated when they are read.
     #[must_use]
     pub fn data(&self) -> PlanningData {
-        let mut rates = all(self, DataTable::Rates, rate);
         let mut incidents = all(self, DataTable::Incidents, incident);
         incidents.sort_by(|a, b| a.start.cmp(&b.start));
         let mut egress = all(self, DataTable::Egress, egress);
@@ -25,7 +24,8 @@ impl DataTables {
             },
             egress,
             others: all(self, DataTable::Prices, other),
-            dollars_for_euro: rates.pop().expect("the table of rates has one row"),
+            rates: all(self, DataTable::Rates, rate).into_iter().collect(),
+            terms: ProviderTerms::default(),
         }
     }
 }
