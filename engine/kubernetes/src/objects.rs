@@ -1,5 +1,6 @@
 //! All objects of an input, by their names.
 
+mod cloud_ties;
 mod missing;
 mod reading;
 mod sanitized;
@@ -18,6 +19,7 @@ use crate::node::Node;
 use crate::pod::Pod;
 use crate::pod_spec::PodSpec;
 use crate::service::{PodDisruptionBudget, Service};
+use crate::ties::Collector;
 use crate::unknown::{Unknown, UnknownReason};
 use crate::volume::{Claim, PersistentVolume, StorageClass};
 use crate::webhook::{ApiService, Webhook};
@@ -74,6 +76,8 @@ pub struct Objects {
     last_line: usize,
     /// The items of the sanitized dump, if one is wanted.
     kept: Option<String>,
+    /// The search for ties to the cloud, if one is wanted.
+    collector: Option<Box<Collector>>,
     /// Each spec once.
     specs: BTreeSet<Arc<PodSpec>>,
     /// The pods of a workload follow each other, so this spares most searches.

@@ -109,6 +109,14 @@ impl ClusterListing {
         }
     }
 
+    /// Gets a document that is not a list of objects, such as the resources of an API group.
+    ///
+    /// # Errors
+    /// Those of the server.
+    pub async fn document(&mut self, path: &str) -> Result<String, ListingError> {
+        self.page(path, &ListParams::default()).await
+    }
+
     async fn page(&mut self, path: &str, params: &ListParams) -> Result<String, ListingError> {
         let request = Request::new(path).list(params);
         let request = request.map_err(|error| ListingError::Failed(error.to_string()))?;

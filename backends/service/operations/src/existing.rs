@@ -1,5 +1,7 @@
 //! Reads the objects of any cluster that kubectl would find.
 
+mod ties;
+
 use crate::messages::Messages;
 use quorate_cluster::{ClusterListing, KubeconfigSearch, ListingError};
 use quorate_kubernetes::{Kind, Objects, Unknown, UnknownReason};
@@ -37,7 +39,7 @@ pub async fn read_objects(
     let distinct: BTreeSet<&String> = namespaces.iter().collect();
     for kind in Kind::ALL.iter().chain(Kind::CUSTOM).copied() {
         if Kind::ALL.contains(&kind) || objects.serves(kind) {
-            for path in paths(kind, &distinct) {
+            for path in paths(kind.path(), kind.is_namespaced(), &distinct) {
                 list(&mut cluster, kind, &path, &mut objects, messages).await?;
             }
         }
@@ -55,6 +57,9 @@ pub async fn read_objects(
             )
         }),
         Err(why) => return Err(ObjectsError::AutoscalerStatus(why)),
+    }
+    if let Some(collector) = objects.tie_collector() {
+        ties::list_all(&mut cluster, &distinct, collector).await;
     }
     let is_empty = |name: &&String| objects.pods.keys().all(|pod| pod.namespace != **name);
     for name in namespaces.iter().filter(is_empty) {
@@ -94,10 +99,9 @@ async fn list(
     }
 }
 
-fn paths(kind: Kind, namespaces: &BTreeSet<&String>) -> Vec<String> {
-    let path = kind.path();
+fn paths(path: String, is_namespaced: bool, namespaces: &BTreeSet<&String>) -> Vec<String> {
     match path.rsplit_once('/') {
-        Some((root, resource)) if kind.is_namespaced() && !namespaces.is_empty() => namespaces
+        Some((root, resource)) if is_namespaced && !namespaces.is_empty() => namespaces
             .iter()
             .map(|name| format!("{root}/namespaces/{name}/{resource}"))
             .collect(),

@@ -69,6 +69,9 @@ impl Objects {
         let read = each_object(input, &guess, &mut |raw| {
             let line = offset + raw.line;
             self.last_line = self.last_line.max(line);
+            if let Some(collector) = &mut self.collector {
+                collector.add(raw);
+            }
             let added = match Kind::of(raw.api_version, raw.kind) {
                 Some(kind) => self.add_modeled(kind, &RawObject { line, ..*raw }, file),
                 None => self.add_other(&RawObject { line, ..*raw }, file),

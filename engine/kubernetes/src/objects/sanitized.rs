@@ -63,6 +63,11 @@ impl Objects {
 
     pub(super) fn add_dump_info(&mut self, raw: &RawObject<'_>) -> Result<(), ReadError> {
         let info: DumpInfo = raw.parse()?;
+        if let Some(collector) = &mut self.collector {
+            collector.skip(
+                "annotations, environment variables and other fields that `--save-dump` removes",
+            );
+        }
         let listed = info.listed.iter().filter_map(|it| Kind::named(it));
         self.kinds.extend(listed);
         self.node_groups.extend(info.node_groups);

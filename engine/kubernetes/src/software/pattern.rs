@@ -1,5 +1,6 @@
 //! Patterns for the names of workloads.
 
+use crate::glob::glob;
 use crate::metadata::Name;
 use std::fmt;
 
@@ -30,18 +31,4 @@ impl fmt::Display for Pattern {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
     }
-}
-
-fn glob(pattern: &str, text: &str) -> bool {
-    let Some((first, rest)) = pattern.split_once('*') else {
-        return pattern == text;
-    };
-    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
-    let inner = text
-        .strip_prefix(first)
-        .and_then(|it| it.strip_suffix(last));
-    let mut parts = middle.split('*');
-    inner
-        .and_then(|it| parts.try_fold(it, |text, part| Some(text.split_once(part)?.1)))
-        .is_some()
 }

@@ -1,0 +1,150 @@
+//! Lists the objects that only the search for ties needs. A list that fails is reported as not checked.
+
+use super::paths;
+use quorate_cluster::ClusterListing;
+use quorate_kubernetes::ties::{Collector, EXTRA_KINDS};
+use serde::Deserialize;
+use std::collections::BTreeSet;
+
+#[derive(Deserialize)]
+struct Discovery {
+    resources: Vec<ApiResource>,
+}
+
+#[derive(Deserialize)]
+struct ApiResource {
+    name: String,
+    namespaced: bool,
+    verbs: Vec<String>,
+}
+
+pub(super) async fn list_all(
+    cluster: &mut ClusterListing,
+    namespaces: &BTreeSet<&String>,
+    collector: &mut Collector,
+) {
+    let mut lists = Vec::new();
+    for (kind, root, resource) in EXTRA_KINDS {
+        let all = paths(
+            format!("{root}/{resource}"),
+            kind != "IngressClass",
+            namespaces,
+        );
+        lists.push((resource.to_owned(), all));
+        collector.mark_listed(kind);
+    }
+    for (group, version) in collector.relevant_apis() {
+        collector.mark_listed(&group);
+        let root = format!("/apis/{group}/{version}");
+        let document = cluster.document(&root).await.unwrap_or_default();
+        let Ok(discovery) = serde_json::from_str::<Discovery>(&document) else {
+            collector.skip(&format!(
+                "custom resources of {group}/{version} (not listed)"
+            ));
+            continue;
+        };
+        for resource in discovery.resources {
+            let name = format!("{}.{group}", resource.name);
+            // All versions of a resource have the same objects.
+            if resource.verbs.iter().any(|it| it == "list") && lists.iter().all(|it| it.0 != name) {
+                let path = format!("{root}/{}", resource.name);
+                lists.push((name, paths(path, resource.namespaced, namespaces)));
+            }
+        }
+    }
+    for (name, all) in lists {
+        for path in all {
+            let mut take = |page: &[u8]| collector.read(page);
+            let listed = cluster.list(&path, &mut take).await;
+            if let Err(why) = listed {
+                collector.skip(&format!("{name} (not listed: {why})"));
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::existing::read_objects;
+    use crate::messages::Messages;
+    use quorate_cluster::KubeconfigSearch;
+    use quorate_kubernetes::Objects;
+    use serde_json::{Value, json};
+    use std::io::{BufRead as _, BufReader, Write as _};
+    use std::net::TcpListener;
+
+    fn respond(path: &str) -> Value {
+        let list = |version: &str, kind: &str, metadata: Value| json!({"apiVersion": version, "kind": kind, "metadata": {}, "items": [{"metadata": metadata}]});
+        assert!(!path.contains("secrets"));
+        match path {
+            "/apis/apiregistration.k8s.io/v1/apiservices" => list(
+                "apiregistration.k8s.io/v1",
+                "APIServiceList",
+                json!({"name": "v1.cloud.google.com"}),
+            ),
+            "/apis/cloud.google.com/v1" => {
+                json!({"resources": [{"name": "backendconfigs", "namespaced": true, "verbs": ["list"]}]})
+            }
+            "/apis/cloud.google.com/v1/namespaces/shop/backendconfigs" => list(
+                "cloud.google.com/v1",
+                "BackendConfigList",
+                json!({"name": "a"}),
+            ),
+            "/api/v1/namespaces/shop/serviceaccounts" => {
+                let annotations = json!({"iam.gke.io/gcp-service-account": "c"});
+                list(
+                    "v1",
+                    "ServiceAccountList",
+                    json!({"name": "b", "annotations": annotations}),
+                )
+            }
+            "/api/v1/namespaces/shop/configmaps" => {
+                json!({"kind": "Status", "code": 403, "message": "no"})
+            }
+            _ => json!({"apiVersion": "v1", "kind": "List", "metadata": {}, "items": []}),
+        }
+    }
+
+    #[tokio::test]
+    async fn ties_are_listed_and_a_denied_kind_is_not_checked() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        std::thread::spawn(move || {
+            for mut stream in listener.incoming().flatten() {
+                let lines = BufReader::new(&stream).lines().map_while(Result::ok);
+                let head: Vec<String> = lines.take_while(|it| !it.is_empty()).collect();
+                let body = respond(head[0].split([' ', '?']).nth(1).unwrap());
+                let code = body["code"].as_u64().unwrap_or(200);
+                let response = format!("HTTP/1.1 {code} -\r\nconnection: close\r\n\r\n{body}");
+                stream.write_all(response.as_bytes()).unwrap();
+            }
+        });
+        let config = json!({"apiVersion": "v1", "kind": "Config", "current-context": "a",
+            "clusters": [{"name": "a", "cluster": {"server": url}}], "users": [{"name": "a", "user": {}}],
+            "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}]});
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(file.path(), config.to_string()).unwrap();
+        let (search, namespaces) = (
+            KubeconfigSearch::new(Some(file.path())),
+            ["shop".to_owned()],
+        );
+        let read = read_objects(
+            &search,
+            None,
+            &namespaces,
+            Objects::with_ties(),
+            Messages(|_| {}),
+        );
+        let found = read.await.unwrap().1.ties();
+        let objects: Vec<&str> = found.ties.iter().map(|it| it.object.as_str()).collect();
+        assert_eq!(
+            objects,
+            ["ServiceAccount b", "BackendConfig.cloud.google.com a"]
+        );
+        let gaps = found.not_checked.join("; ");
+        assert!(
+            gaps.starts_with("configmaps (not listed") && !gaps.contains("the input"),
+            "{gaps}"
+        );
+    }
+}

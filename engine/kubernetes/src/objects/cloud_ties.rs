@@ -1,0 +1,45 @@
+//! Searches objects for ties to their cloud while they are read.
+
+use super::Objects;
+use crate::ties::{Collector, Ties};
+use crate::unknown::UnknownReason;
+use quorate_manifest::text::plain;
+
+impl Objects {
+    /// No objects yet. Those that are read from now on are searched for [`Self::ties`].
+    #[must_use]
+    pub fn with_ties() -> Self {
+        Self {
+            collector: Some(Box::default()),
+            ..Self::default()
+        }
+    }
+
+    /// The search that [`Self::with_ties`] has started.
+    pub fn tie_collector(&mut self) -> Option<&mut Collector> {
+        self.collector.as_deref_mut()
+    }
+
+    /// The ties of the objects that were read since [`Self::with_ties`].
+    #[must_use]
+    pub fn ties(&self) -> Ties {
+        let Some(collector) = &self.collector else {
+            return Ties {
+                not_checked: vec!["all objects".to_owned()],
+                ..Ties::default()
+            };
+        };
+        let mut ties = collector.ties(&self.kinds);
+        for unknown in self.unknown.values() {
+            let cause = match unknown.reason {
+                UnknownReason::DeniedList => "not listed",
+                UnknownReason::EmptyFile => "empty",
+                UnknownReason::UnreadableFile => "not read",
+                _ => continue,
+            };
+            ties.not_checked
+                .push(format!("{} ({cause})", plain(&unknown.subject)));
+        }
+        ties
+    }
+}

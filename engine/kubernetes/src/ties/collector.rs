@@ -1,0 +1,167 @@
+//! Collects the findings of all objects, and keeps track of what was not searched.
+
+use super::found::{Found, When};
+use super::vendors::{self, is_in};
+use super::{EXTRA_KINDS, RunsTwice, Tie, Ties, object};
+use crate::error::ReadError;
+use crate::kind::{Kind, group};
+use crate::stream::{RawObject, each_object};
+use quorate_manifest::text::plain;
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// API groups whose objects only report the state of the old cluster.
+const STATE_GROUPS: &str = "cilium.io crd.projectcalico.org longhorn.io metrics.*";
+
+/// The search for ties in the objects that have been read so far.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Collector {
+    objects: BTreeMap<String, Found>,
+    /// The kinds that have an object, and the kinds and API groups that were requested from an API server.
+    listed: BTreeSet<String>,
+    /// The API groups of custom resources that the cluster serves, each with a version.
+    apis: BTreeSet<(String, String)>,
+    skipped: BTreeSet<String>,
+}
+
+impl Collector {
+    /// Searches objects that are needed for nothing else.
+    ///
+    /// # Errors
+    /// The input is not a list of objects.
+    pub fn read(&mut self, mut input: &[u8]) -> Result<(), ReadError> {
+        let read = each_object(&mut input, &|_| None, &mut |raw| {
+            self.add(raw);
+            Ok(())
+        });
+        read.map(drop)
+    }
+
+    /// Records that all objects of a kind or an API group were either read or passed to [`Self::skip`].
+    pub fn mark_listed(&mut self, name: &str) {
+        self.listed.insert(name.to_owned());
+    }
+
+    /// Records that something was not checked.
+    pub fn skip(&mut self, what: &str) {
+        self.skipped.insert(what.to_owned());
+    }
+
+    /// The groups and versions of the cluster's custom resources that are likely to have ties.
+    #[must_use]
+    pub fn relevant_apis(&self) -> Vec<(String, String)> {
+        let all = self.apis.iter();
+        all.filter(|it| vendors::is_relevant_group(&it.0))
+            .cloned()
+            .collect()
+    }
+
+    pub(crate) fn add(&mut self, raw: &RawObject<'_>) {
+        let kind = object::kind_name(raw.api_version, raw.kind);
+        if !(kind == "APIService"
+            || is_in(object::KINDS, &kind)
+            || is_searched(group(raw.api_version)))
+        {
+            return;
+        }
+        let Ok(value) = serde_json::from_slice::<Value>(raw.json) else {
+            return self.skip(&format!(
+                "the {kind} in line {} (it cannot be decoded)",
+                raw.line
+            ));
+        };
+        if kind == "APIService" {
+            let name = value["metadata"]["name"].as_str().unwrap_or_default();
+            let api = name.split_once('.').filter(|it| is_searched(it.1));
+            self.apis
+                .extend(api.map(|(version, group)| (group.to_owned(), version.to_owned())));
+        } else if let Some((title, found)) = object::scan(&kind, &value) {
+            self.objects.insert(title, found);
+            self.listed.insert(kind);
+        }
+    }
+
+    /// Returns the result. `kinds` are those that the input is known to cover.
+    pub(crate) fn ties(&self, kinds: &BTreeSet<Kind>) -> Ties {
+        let (mut ties, mut runs_twice) = (BTreeSet::new(), BTreeSet::new());
+        for (title, found) in &self.objects {
+            let object = plain(self.workload(title));
+            for (advice, detail, _) in found.ties.iter().filter(|it| self.applies(&it.2)) {
+                ties.insert(Tie {
+                    kind: advice.0,
+                    object: object.clone(),
+                    detail: plain(detail),
+                    action: advice.1,
+                });
+            }
+            if let Some((detail, action)) = &found.runs_twice {
+                runs_twice.insert(RunsTwice {
+                    object,
+                    detail: plain(detail),
+                    action,
+                });
+            }
+        }
+        Ties {
+            ties: ties.into_iter().collect(),
+            runs_twice: runs_twice.into_iter().collect(),
+            not_checked: self.not_checked(kinds).iter().map(|it| plain(it)).collect(),
+        }
+    }
+
+    /// The controller that users edit. It is at most two owners away: from a pod, through a ReplicaSet or a Job.
+    fn workload<'a>(&'a self, title: &'a str) -> &'a str {
+        let owner = |it: &'a str| {
+            self.objects
+                .get(it)
+                .and_then(|found| found.owner.as_deref())
+                .unwrap_or(it)
+        };
+        owner(owner(title))
+    }
+
+    fn applies(&self, when: &When) -> bool {
+        match when {
+            When::Always => true,
+            When::Missing(other) => !self.objects.contains_key(other),
+            When::Tied(other) => self
+                .objects
+                .get(other)
+                .is_some_and(|it| !it.ties.is_empty()),
+        }
+    }
+
+    fn not_checked(&self, kinds: &BTreeSet<Kind>) -> Vec<String> {
+        let mut all: Vec<String> = self.skipped.iter().cloned().collect();
+        let modeled = Kind::ALL
+            .iter()
+            .filter(|it| is_in(object::KINDS, it.name()) && !kinds.contains(*it));
+        let extra = EXTRA_KINDS
+            .into_iter()
+            .filter(|it| !self.listed.contains(it.0));
+        let missing: Vec<&str> = extra
+            .map(|it| it.2)
+            .chain(modeled.map(|it| it.resource()))
+            .collect();
+        if !missing.is_empty() {
+            all.push(format!("{} (the input has none)", missing.join(", ")));
+        }
+        let groups = self.apis.iter().map(|it| it.0.as_str());
+        let groups: BTreeSet<&str> = groups.filter(|it| !self.listed.contains(*it)).collect();
+        if !kinds.contains(&Kind::APIService) {
+            all.push("custom resources that the input lacks".to_owned());
+        } else if !groups.is_empty() {
+            let groups = Vec::from_iter(groups).join(", ");
+            all.push(format!("custom resources that the input lacks ({groups})"));
+        }
+        all.push("the content of Secrets and images".to_owned());
+        all.push("permissions that are granted only at the provider".to_owned());
+        all
+    }
+}
+
+/// Whether an API group has custom resources that can have ties.
+fn is_searched(group: &str) -> bool {
+    (vendors::is_foreign_group(group) || vendors::is_relevant_group(group))
+        && !is_in(STATE_GROUPS, group)
+}

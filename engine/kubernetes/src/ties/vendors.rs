@@ -1,0 +1,141 @@
+//! The names that vendors use. Each list has patterns that are separated by spaces, in which `*` matches any text.
+
+use super::found::{self, Advice};
+use crate::glob::glob;
+
+/// The domains of vendors' labels, annotations, API groups and drivers. Their subdomains count, too.
+const DOMAINS: &str = "amazonaws.com aws.com k8s.aws eksctl.io karpenter.sh \
+    cloud.google.com gke.io googleapis.com azure.com azure.io aadpodidentity.k8s.io \
+    hetzner.cloud digitalocean.com openstack.org metallb.io";
+
+/// Node labels outside of these domains whose values differ in another cloud.
+const NODE_LABELS: &str = "topology.kubernetes.io/zone topology.kubernetes.io/region \
+    failure-domain.beta.kubernetes.io/* node.kubernetes.io/instance-type beta.kubernetes.io/instance-type \
+    kubernetes.io/hostname agentpool kops.k8s.io/instancegroup";
+
+/// Annotations and labels that configure something. The first match counts.
+pub(super) const SETTINGS: &[(Advice, &str)] = &[
+    (
+        found::IDENTITY,
+        "eks.amazonaws.com/role-arn iam.amazonaws.com/role iam.gke.io/gcp-service-account \
+         azure.workload.identity/client-id azure.workload.identity/use aadpodidbinding",
+    ),
+    (
+        found::INGRESS,
+        "alb.ingress.kubernetes.io/* appgw.ingress.kubernetes.io/* alb.networking.azure.io/* \
+         octavia.ingress.kubernetes.io/* ingress.gcp.kubernetes.io/* kubernetes.io/ingress.*-static-ip-name \
+         networking.gke.io/managed-certificates networking.gke.io/*FrontendConfig networking.gke.io/certmap \
+         *cloud.google.com/backend-config cloud.google.com/app-protocols cloud.google.com/neg-status \
+         kubernetes.azure.com/tls-cert-keyvault-uri",
+    ),
+    (
+        found::BALANCER,
+        "service.beta.kubernetes.io/aws-load-balancer-* service.beta.kubernetes.io/azure-* \
+         service.beta.kubernetes.io/do-loadbalancer-* kubernetes.digitalocean.com/load-balancer-id \
+         service.beta.kubernetes.io/openstack-* loadbalancer.openstack.org/* load-balancer.hetzner.cloud/* \
+         networking.gke.io/*load-balanc* cloud.google.com/load-balancer-type cloud.google.com/l4-rbs \
+         cloud.google.com/network-tier metallb.universe.tf/* metallb.io/* kube-vip.io/*",
+    ),
+];
+
+/// Host names. The first match counts.
+pub(super) const HOSTS: &[(Advice, &str)] = &[
+    (
+        found::IDENTITY,
+        "169.254.169.254 169.254.170.23 metadata.google.internal *.gserviceaccount.com",
+    ),
+    (found::PRIVATE, "*.internal *.internal.cloudapp.net"),
+    (
+        found::SERVICE,
+        "*.*.amazonaws.com s3*.amazonaws.com *.amazonaws.com.cn *.on.aws *.cloudfront.net \
+         *.googleapis.com *.run.app *.cloudfunctions.net *.firebaseio.com *.sql.goog \
+         *.*.windows.net *.*.azure.com *.*.azure.net *.azurewebsites.net *.azconfig.io \
+         *.ondigitalocean.com *.digitaloceanspaces.com *.your-objectstorage.com *.your-storagebox.de",
+    ),
+];
+
+/// Names that match [`HOSTS`], but are identifiers or work from anywhere.
+pub(super) const OTHER_HOSTS: &str = "type.googleapis.com fonts.googleapis.com ajax.googleapis.com \
+    maps.googleapis.com www.googleapis.com oauth2.googleapis.com openidconnect.googleapis.com \
+    *.csi.azure.com *.kubernetes.azure.com *.docker.internal org.* com.* io.* jdk.*";
+
+/// The hosts of vendors' registries.
+pub(super) const REGISTRIES: &str = "*.dkr.ecr*.amazonaws.com *.dkr.ecr*.amazonaws.com.cn *.dkr-ecr.*.on.aws \
+    gcr.io *.gcr.io *-docker.pkg.dev *.azurecr.io *.azurecr.cn *.azurecr.us registry.digitalocean.com";
+
+/// Images in these registries that anyone can pull.
+pub(super) const PUBLIC_IMAGES: &str = "k8s.gcr.io/* mirror.gcr.io/* gcr.io/distroless/* \
+    gcr.io/google-containers/* gcr.io/google_containers/* gcr.io/google-samples/* gcr.io/kubebuilder/* \
+    gcr.io/istio-release/* gcr.io/knative-releases/* gcr.io/kaniko-project/* gcr.io/datadoghq/*";
+
+/// Proxies for managed databases.
+pub(super) const DATABASE_PROXIES: &str =
+    "*/cloud-sql-proxy* */cloudsql-docker/gce-proxy* */alloydb-auth-proxy*";
+
+pub(super) const PLATFORM_NAMESPACES: &str = "kube-system gke-managed-* gmp-system gke-gmp-system";
+
+/// In these namespaces, such an image marks a workload as part of the platform.
+pub(super) const PLATFORM_IMAGES: &str = "602401143452.dkr.ecr.* *.amazonaws.com/eks/* */amazon-k8s-cni* \
+    public.ecr.aws/eks/* gke.gcr.io/* */gke-release/* mcr.microsoft.com/oss/* mcr.microsoft.com/aks/* \
+    *hetznercloud/* *digitalocean/* */provider-os/* *cloud-controller-manager*";
+
+pub(super) const INGRESS_CLASSES: &str = "alb gce gce-* gke-l7-* azure/application-gateway \
+    azure-application-gateway azure-alb-* webapprouting.kubernetes.azure.com openstack amazon-vpc-lattice";
+
+/// Provisioners that need only the disks of the nodes.
+pub(super) const PORTABLE_PROVISIONERS: &str =
+    "driver.longhorn.io rook-ceph.* rancher.io/local-path *openebs*";
+
+/// The volume types whose data is outside of the pod.
+pub(super) const VOLUME_SOURCES: &str = "awsElasticBlockStore gcePersistentDisk azureDisk azureFile cinder \
+    vsphereVolume nfs iscsi fc rbd cephfs glusterfs portworxVolume flexVolume local hostPath csi";
+
+/// Paths that every node has.
+pub(super) const SYSTEM_PATHS: &str = "/ /proc /proc/* /sys /sys/* /dev /run /run/* /var/run /var/run/* /var/log \
+    /var/log/* /lib/modules /etc/localtime /etc/ssl/certs* /usr/share/* /var/lib/kubelet*";
+
+pub(super) const TOKEN_AUDIENCES: &str =
+    "sts.amazonaws.com pods.eks.amazonaws.com api://AzureADTokenExchange *.svc.id.goog";
+
+/// What secret stores, backup locations, certificate issuers and KEDA call the services of vendors.
+pub(super) const BACKENDS: &str = "aws aws-* gcp gcp-* gcpsm azure azure-* azurekv velero.io/* route53 cloudDNS azureDNS digitalocean";
+
+/// API groups whose objects create cloud resources.
+pub(super) const PROVISIONING_GROUPS: &str = "*.services.k8s.aws *.cnrm.cloud.google.com *.upbound.io \
+    *.aws.crossplane.io dbfor*.azure.com cache.azure.com documentdb.azure.com eventhub.azure.com \
+    keyvault.azure.com resources.azure.com servicebus.azure.com sql.azure.com storage.azure.com";
+
+/// Independent API groups whose objects often name the services of a vendor.
+const REFERRING_GROUPS: &str = "external-secrets.io secrets-store.csi.x-k8s.io cert-manager.io \
+    gateway.networking.k8s.io keda.sh velero.io postgresql.cnpg.io";
+
+pub(super) fn is_in(patterns: &str, name: &str) -> bool {
+    patterns.split(' ').any(|pattern| glob(pattern, name))
+}
+
+pub(super) fn advice_for(table: &[(Advice, &str)], name: &str) -> Option<Advice> {
+    table.iter().find(|row| is_in(row.1, name)).map(|row| row.0)
+}
+
+/// Whether a name, up to its first slash, is in the domain of a vendor.
+pub(super) fn is_vendor_name(name: &str) -> bool {
+    let domain = name.split('/').next().unwrap_or_default();
+    let mut prefixes = DOMAINS.split(' ').filter_map(|it| domain.strip_suffix(it));
+    prefixes.any(|prefix| prefix.is_empty() || prefix.ends_with('.'))
+}
+
+/// Whether a node selector or a node affinity for this label ties a pod to the old nodes.
+#[must_use]
+pub fn is_tied_label(key: &str) -> bool {
+    is_vendor_name(key) || is_in(NODE_LABELS, key)
+}
+
+/// Whether the custom resources of an API group are likely to have ties.
+pub(super) fn is_relevant_group(group: &str) -> bool {
+    is_vendor_name(group) || is_in(PROVISIONING_GROUPS, group) || is_in(REFERRING_GROUPS, group)
+}
+
+/// Whether an API group is neither built in nor part of the Kubernetes project.
+pub(super) fn is_foreign_group(group: &str) -> bool {
+    group.contains('.') && (!group.ends_with(".k8s.io") || is_vendor_name(group))
+}
