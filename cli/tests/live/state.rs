@@ -1,6 +1,7 @@
 //! What commands make of a state that a killed apply, or another version, has left.
 
 use crate::simulated_cluster::{SimulatedCluster, TOKEN, manifest, text};
+use quorate_reconcile::journal::JournalState;
 use quorate_state::StateStore;
 use std::path::Path;
 
@@ -91,6 +92,9 @@ fn adopt_rebuilds_a_lost_state() {
     // Machines of a simulated cloud have no sshd.
     let adopted = cluster.run(&["adopt", "shop.yaml", "--force"]);
     assert_eq!(adopted.status.code(), Some(0), "{}", text(&adopted));
+    let state = cluster.dir.path().join(".quorate/shop");
+    let journal = StateStore::open_read_only(&state).unwrap().journal();
+    assert!(JournalState::replay(&journal.unwrap()).key_salt.is_some());
     let again = cluster.run(&["adopt", "shop.yaml", "--force"]);
     assert!(
         text(&again).contains("nothing to adopt"),

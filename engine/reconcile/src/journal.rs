@@ -86,6 +86,9 @@ pub enum JournalEntry {
     RunsAdopted {
         /// The number of the last one.
         last: u32,
+        /// A random number that makes later idempotency keys differ from those of the lost state.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        key_salt: Option<u64>,
     },
     /// A user declared that resources are gone, whose provider lists nothing any more.
     Vanished {
@@ -167,7 +170,7 @@ impl JournalEntry {
             Self::CaPinned { .. } => "pinned the certificate authorities".to_owned(),
             Self::CaAnnounced { .. } => "announced new certificate authorities".to_owned(),
             Self::CaForgotten => "forgot the certificate authorities".to_owned(),
-            Self::RunsAdopted { last } => format!("adopted {last} runs"),
+            Self::RunsAdopted { last, .. } => format!("adopted {last} runs"),
             Self::Vanished { resources } => format!("{} resources vanished", resources.len()),
             Self::ProtectionChanged { .. } => "changed the protection".to_owned(),
             Self::RemovalsAllowed { resources } => format!("allowed {} removals", resources.len()),

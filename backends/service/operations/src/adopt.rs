@@ -10,7 +10,7 @@ use quorate_adapter_contract::PreflightProblem;
 use quorate_model::observation::Observation;
 use quorate_model::topology::static_hosts;
 use quorate_reconcile::journal::{JournalEntry, JournalState};
-use quorate_state::StateStore;
+use quorate_state::{StateStore, random_u64};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::task::JoinSet;
@@ -56,7 +56,7 @@ pub fn adopt_cluster(
     if !problems.is_empty() && !force {
         return Err(OperationError::Problems(problems));
     }
-    store.append(&engine.adopted_entries())?;
+    store.append(&engine.adopted_entries(Some(random_u64())))?;
     Ok(uid)
 }
 

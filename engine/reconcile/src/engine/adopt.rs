@@ -3,7 +3,7 @@
 //! A running cluster needs more than its identity: mesh addresses, because etcd members and
 //! certificates are bound to them; what was created and prepared; which machines are control
 //! planes; and that etcd was initialised.
-//! Other entries, such as how often a resource was created, cannot be observed, and are not needed.
+//! How often a resource was created cannot be observed, so a salt keeps idempotency keys from repeating.
 
 use super::Engine;
 use crate::journal::{JournalEntry, JournalState};
@@ -20,17 +20,20 @@ impl Engine {
     /// Entries for a journal that has only the cluster's identity, from the last observation.
     /// Machines that did not answer get a new mesh address.
     ///
+    /// A real cluster needs a random `key_salt`. Providers identify disks by idempotency keys, so with a key of the
+    /// lost state, a new machine could attach or delete a disk that was kept.
+    ///
     /// # Panics
     /// Before the first observation: see [`super::Mode::Observe`].
     #[must_use]
-    pub fn adopted_entries(&self) -> Vec<JournalEntry> {
+    pub fn adopted_entries(&self, key_salt: Option<u64>) -> Vec<JournalEntry> {
         let observed = self.observation.as_ref().expect("the engine has observed");
         let uid = self
             .journal
             .uid
             .expect("an engine that has observed has an identity");
         let mut journal = vec![JournalEntry::Initialised { uid }];
-        journal.extend(observed_entries(observed));
+        journal.extend(observed_entries(observed, key_salt));
         let mut successor = self.clone();
         successor.journal = JournalState::replay(&journal);
         let mut out = Vec::new();
@@ -84,7 +87,7 @@ fn leaving_peers<'a>(
 }
 
 /// Entries that follow from the observation alone, without the manifest.
-fn observed_entries(observed: &Observation) -> Vec<JournalEntry> {
+fn observed_entries(observed: &Observation, key_salt: Option<u64>) -> Vec<JournalEntry> {
     let confirmed = |resource, verb| JournalEntry::Confirmed { resource, verb };
     let created: BTreeSet<&ResourceId> = observed.listed().map(|(_, thing)| &thing.id).collect();
     let ids = created.iter().map(|id| (*id).clone());
@@ -93,7 +96,10 @@ fn observed_entries(observed: &Observation) -> Vec<JournalEntry> {
     let last = serials
         .filter_map(|report| Some(report.serial.as_ref()?.run))
         .max();
-    entries.extend(last.map(|last| JournalEntry::RunsAdopted { last }));
+    if last.is_some() || key_salt.is_some() {
+        let last = last.unwrap_or(0);
+        entries.push(JournalEntry::RunsAdopted { last, key_salt });
+    }
     // One that is switched off was not asked, and may have data.
     let listed = observed.listed().map(|(_, thing)| thing);
     let stopped = listed.filter(|thing| thing.state == MachineState::Stopped);

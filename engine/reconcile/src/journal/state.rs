@@ -30,6 +30,8 @@ pub struct JournalState {
     /// How many changes of each resource have certainly succeeded. Its next idempotency key depends
     /// on it.
     pub incarnations: BTreeMap<ResourceId, u32>,
+    /// The part of idempotency keys that is unique to an adopted state, whose incarnations count from the start again.
+    pub key_salt: Option<u64>,
     /// Resources whose creation was ever begun, whatever became of it.
     pub attempted: BTreeSet<ResourceId>,
     /// Mutating calls without a certain result.
@@ -121,7 +123,7 @@ impl JournalState {
                 self.destroyed = false;
                 self.start_run(*run, *plan)?;
             }
-            JournalEntry::RunsAdopted { last } => self.adopt_runs(*last),
+            JournalEntry::RunsAdopted { last, key_salt } => self.adopt_runs(*last, *key_salt),
             JournalEntry::Allocated { machine, address } => {
                 self.allocate_address(machine, *address)?
             }
@@ -273,6 +275,7 @@ impl JournalState {
     fn reset_after_destroy(&mut self) {
         *self = Self {
             uid: self.uid,
+            key_salt: self.key_salt,
             destroyed: true,
             runs: self.runs,
             plans: std::mem::take(&mut self.plans),

@@ -34,7 +34,7 @@ fn preview(old: &Arc<Manifest>, new: &Arc<Manifest>) -> Preview {
     let topology = Topology::resolve(old, &TopologyInputs::default()).expect("the mesh has room");
     let world = Observation::as_desired(&Desired::of(Arc::new(topology)));
     let mut journal = vec![JournalEntry::Initialised { uid: 7 }];
-    let adopted = observe(old, &journal, &world).adopted_entries();
+    let adopted = observe(old, &journal, &world).adopted_entries(None);
     journal.extend(adopted);
     let engine = observe(new, &journal, &world);
     engine.preview(Mode::Apply).expect("the mesh has room")

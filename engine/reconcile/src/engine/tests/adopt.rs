@@ -28,7 +28,7 @@ fn adopted(unreachable: &[&str]) -> (TestCluster, JournalState) {
     cluster.silent = unreachable.iter().map(|path| id(path)).collect();
     cluster.journal = vec![JournalEntry::Initialised { uid: 7 }];
     let (engine, _) = cluster.run(&grown, Mode::Observe, None);
-    cluster.journal.extend(engine.adopted_entries());
+    cluster.journal.extend(engine.adopted_entries(Some(1)));
     (cluster, before)
 }
 
@@ -78,7 +78,7 @@ fn adopt_keeps_the_mesh_of_machines_that_have_to_be_updated() {
     }
     cluster.journal = vec![JournalEntry::Initialised { uid: 7 }];
     let (engine, _) = cluster.run(&wanted, Mode::Observe, None);
-    cluster.journal.extend(engine.adopted_entries());
+    cluster.journal.extend(engine.adopted_entries(Some(1)));
     let after = JournalState::replay(&cluster.journal);
     assert_eq!(after.peers, before.peers);
     let (_, exit) = cluster.run(&wanted, Mode::Apply, None);
@@ -125,11 +125,38 @@ fn machines_that_are_about_to_leave_stay_in_the_mesh() {
     let before = JournalState::replay(&cluster.journal).peers;
     cluster.journal = vec![JournalEntry::Initialised { uid: 7 }];
     let (engine, _) = cluster.run(&manifest(1, &[]), Mode::Observe, None);
-    cluster.journal.extend(engine.adopted_entries());
+    cluster.journal.extend(engine.adopted_entries(Some(1)));
     let after = JournalState::replay(&cluster.journal).peers;
     let peer = |peers: &quorate_model::mesh::PeerTable| {
         let peer = peers.get(&id("w/2")).expect("it is a peer");
         (peer.key, peer.address, peer.public)
     };
     assert_eq!(peer(&after), peer(&before));
+}
+
+/// A provider names disks after the key, so a repeated key would give a new machine the kept disk of an earlier one.
+#[test]
+fn adopted_state_repeats_no_key_of_the_lost_state() {
+    let mut cluster = TestCluster::built(&manifest(2, &[]));
+    let mut used = Vec::new();
+    for salt in [1, 2] {
+        assert_eq!(cluster.apply(&manifest(1, &[])), EngineExit::Converged);
+        used.extend(keys(&cluster.journal));
+        cluster.journal = vec![JournalEntry::Initialised { uid: 7 }];
+        let (engine, _) = cluster.run(&manifest(1, &[]), Mode::Observe, None);
+        cluster.journal.extend(engine.adopted_entries(Some(salt)));
+        assert_eq!(cluster.apply(&manifest(2, &[])), EngineExit::Converged);
+        let new = keys(&cluster.journal);
+        assert!(!new.is_empty() && new.iter().all(|key| !used.contains(key)));
+    }
+    cluster.journal.push(JournalEntry::Destroyed);
+    assert_eq!(JournalState::replay(&cluster.journal).key_salt, Some(2));
+}
+
+fn keys(journal: &[JournalEntry]) -> Vec<u64> {
+    let keys = journal.iter().filter_map(|entry| match entry {
+        JournalEntry::Started { key, .. } => Some(key.0),
+        _ => None,
+    });
+    keys.collect()
 }

@@ -124,7 +124,7 @@ fn old_state_changes_nothing_and_adoption_is_the_way_out() {
 
         cluster.journal = vec![JournalEntry::Initialised { uid: 7 }];
         let (engine, _) = cluster.run(&grown, Mode::Observe, None);
-        cluster.journal.extend(engine.adopted_entries());
+        cluster.journal.extend(engine.adopted_entries(Some(1)));
         assert_eq!(JournalState::replay(&cluster.journal).addresses, addresses);
         assert_eq!(cluster.apply(&manifest(4, &[])), EngineExit::Converged);
     }

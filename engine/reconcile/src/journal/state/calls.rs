@@ -122,6 +122,7 @@ impl JournalState {
             u64::from(incarnation),
         ]
         .into_iter()
+        .chain(self.key_salt)
         .fold(IdempotencyKey(mix(uid)), |key, part| {
             IdempotencyKey(mix(key.0 ^ mix(part)))
         })

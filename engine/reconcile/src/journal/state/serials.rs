@@ -14,7 +14,8 @@ impl JournalState {
         Ok(())
     }
 
-    pub(super) fn adopt_runs(&mut self, last: u32) {
+    pub(super) fn adopt_runs(&mut self, last: u32, key_salt: Option<u64>) {
+        self.key_salt = key_salt;
         self.runs = self.runs.max(last);
         self.running = false;
         self.plans.clear();

@@ -107,7 +107,7 @@ impl SimDriver {
         let engine = self.engine.as_ref().expect("it runs");
         let uid = engine.journal_state().uid.expect("a cluster was observed");
         self.journal = vec![JournalEntry::Initialised { uid }];
-        self.journal.extend(engine.adopted_entries());
+        self.journal.extend(engine.adopted_entries(None));
         if let Some(operator) = &mut self.operator {
             operator.forget_runs();
         }
