@@ -30,6 +30,7 @@ mod mismatch;
 mod observe;
 mod preview;
 mod removals;
+mod renewals;
 mod resolve;
 mod rounds;
 mod safeguards;

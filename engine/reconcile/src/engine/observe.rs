@@ -4,6 +4,7 @@
 //! asks each machine what is installed. An error is part of the observation: it never means
 //! "absent".
 
+use super::renewals::forget_resolved;
 use super::scale::scaled_pools;
 use super::{Engine, EnginePhase, Mode};
 use crate::exec::{Executor, ExecutorInput, ExecutorSetup};
@@ -209,6 +210,7 @@ impl Engine {
         let prepared = self.journal.prepared.clone();
         self.silent.observe(now, &prepared, &observed);
         self.addons.observe(&observed);
+        forget_resolved(&mut self.failed_renewals, &prepared, &observed);
         let repair_timeout = self.task.repair_timeout;
         observed.history = History {
             lost: self.silent.lost(now, repair_timeout),
