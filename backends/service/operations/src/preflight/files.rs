@@ -4,9 +4,9 @@ use crate::messages::Messages;
 use crate::world::RealWorld;
 use quorate_adapter_contract::PreflightProblem;
 use quorate_hosts::SourceCheck;
-use quorate_manifest::manifest::Packages;
+use quorate_manifest::manifest::{Builtin, Manifest, Packages};
 use quorate_manifest::text::plain;
-use quorate_model::call::Verb;
+use quorate_model::call::{ApiError, Verb};
 use quorate_model::resource::{Kind, ResourceSpec};
 use quorate_reconcile::plan::{Plan, Step};
 use std::path::Path;
@@ -29,7 +29,7 @@ pub(super) async fn missing_files(
         if let Some(ResourceSpec::Addon(addon)) = step.desired.as_ref().map(|it| &it.spec)
             && let Some(builtin) = addon.builtin
         {
-            releases.extend(quorate_cluster::addons::preflight_builtin(manifest, builtin).await);
+            releases.extend(builtin_problem(manifest, builtin, step.verb, messages).await);
         }
     }
     let releases = releases.into_iter().map(|(field, fault)| PreflightProblem {
@@ -81,8 +81,57 @@ pub(super) async fn missing_files(
     found
 }
 
+/// Returns the error in the file of a built-in add-on, if it stops the plan. An update causes only a warning: its step
+/// fails before it changes anything, and the other steps may be repairs.
+async fn builtin_problem(
+    manifest: &Manifest,
+    builtin: Builtin,
+    verb: Verb,
+    messages: Messages,
+) -> Option<(&'static str, ApiError)> {
+    let (field, error) = quorate_cluster::addons::preflight_builtin(manifest, builtin).await?;
+    if verb != Verb::Update {
+        return Some((field, error));
+    }
+    messages.line(&format!(
+        "warning: {field}: {}; the add-on stays as it is until you correct the file",
+        error.detail
+    ));
+    None
+}
+
 fn installs_kubernetes(step: &Step) -> bool {
     let spec = step.desired.as_ref().map(|it| &it.spec);
     matches!(step.verb, Verb::Create | Verb::Update)
         && matches!(spec, Some(ResourceSpec::Host { kubernetes, .. }) if !kubernetes.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::sync::{Arc, Mutex};
+
+    #[tokio::test]
+    async fn invalid_file_of_an_installed_addon_does_not_stop_the_plan() {
+        static PRINTED: Mutex<String> = Mutex::new(String::new());
+        let messages = Messages(|text| PRINTED.lock().unwrap().push_str(text));
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(file.path(), "kind: [").unwrap();
+        let mut manifest = quorate_model::fixtures::manifest(&[("cp", "a", 1, &["control-plane"])]);
+        let kubernetes = Arc::make_mut(&mut manifest)
+            .spec
+            .kubernetes
+            .as_mut()
+            .unwrap();
+        kubernetes.metrics_server.get_or_insert_default().manifest =
+            Some(file.path().display().to_string());
+        for (verb, stops) in [(Verb::Create, true), (Verb::Update, false)] {
+            let problem = builtin_problem(&manifest, Builtin::MetricsServer, verb, messages).await;
+            let warns = PRINTED
+                .lock()
+                .unwrap()
+                .starts_with("warning: spec.kubernetes.metricsServer.manifest: ");
+            assert_eq!((problem.is_some(), warns), (stops, !stops), "{verb}");
+        }
+    }
 }

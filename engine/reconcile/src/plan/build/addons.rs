@@ -26,7 +26,7 @@ impl PlanBuilder<'_> {
                 Some(None) => (Verb::Update, format!("not ready yet ({summary})")),
                 None => (Verb::Create, summary.clone()),
             };
-            // As a step, it would fail the preflight checks, and with them all repairs.
+            // The file may be unchanged, so the plan shows no update.
             let unreadable = unreadable_file(self.desired, addon).filter(|_| verb == Verb::Update);
             if let Some(reason) = unreadable.or_else(|| self.addon_obstacle(id, fingerprint)) {
                 self.draft.block(id, reason);
