@@ -4,6 +4,9 @@ mod output;
 mod source;
 
 #[cfg(feature = "reports")]
+pub(crate) use source::{is_running, refuse_dump_flags};
+
+#[cfg(feature = "reports")]
 use crate::args::ReportArgs;
 use crate::args::{ChaosArgs, ExistingArgs, ScenarioWorld};
 use crate::exit::Exit;
@@ -66,7 +69,7 @@ fn judge(args: &ChaosArgs, source: &Source) -> Result<Exit, Exit> {
         &printed(&summary(&answer), &whole, args.full),
         &args.existing,
         &[
-            (&args.json, &|| json(&answer)),
+            (&args.json, &|| json(&answer, None)),
             (&args.junit, &|| quorate_impact::junit(&answer)),
             (&args.html, &|| html(&answer)),
             (&args.md, &|| quorate_impact::comment(&answer)),
@@ -91,22 +94,25 @@ fn describe(args: &ReportArgs, source: &Source) -> Result<Exit, Exit> {
         ("--change", args.change),
         ("--advice", args.advice),
         ("--simulate", args.simulate),
-        ("--data", args.data.is_some()),
+        ("--waive-egress", !args.terms.waive_egress.is_empty()),
         ("--cluster", args.cluster.is_some()),
     ])?;
-    let options = options(
-        &args.existing,
-        source,
-        args.seed..=args.seed.saturating_add(SEEDS - 1),
-    );
+    let data = crate::data::load_with(args.data.as_deref(), &args.terms)?;
+    let price = quorate_planning::existing::ExistingPrice::of(&source.objects, &data);
+    let options = report_options(args, source);
     let found = assessed(source, &options)?;
     let check = Check {
         fail_on_unknown: args.fail_on_unknown,
         ..Check::default()
     };
     let fixes = fixes(&source.objects, &options, &found);
-    let answer = Answer::checked(&found, &source.name, &fixes, check);
-    let page = |purpose| page(&answer, VERSION, purpose);
+    let mut answer = Answer::checked(&found, &source.name, &fixes, check);
+    answer.cost = Some(price.sentence());
+    let page = |purpose| {
+        let mut page = page(&answer, VERSION, purpose);
+        page.sections.push(price.section());
+        page
+    };
     let text = match args.section.as_deref() {
         None => printed(&summary(&answer), &page(PageUse::Terminal), args.full),
         Some(id) => crate::printing::section_text(&page(PageUse::Terminal), id)?,
@@ -122,8 +128,15 @@ fn describe(args: &ReportArgs, source: &Source) -> Result<Exit, Exit> {
         &text,
         &args.existing,
         &[
-            (&args.json, &|| json(&answer)),
-            (&args.html, &|| html(&answer)),
+            (&args.json, &|| {
+                json(&answer, Some(serde_json::json!(price)))
+            }),
+            (&args.html, &|| {
+                quorate_pages::html_with_opening(
+                    &page(PageUse::Web),
+                    &quorate_impact::opening(&answer),
+                )
+            }),
             (&args.md, &|| quorate_pages::markdown(&page(PageUse::Web))),
         ],
     )?;
@@ -137,7 +150,48 @@ fn describe(args: &ReportArgs, source: &Source) -> Result<Exit, Exit> {
     )
 }
 
-fn refuse_flags(flags: &[(&str, bool)]) -> Result<(), Exit> {
+/// A dump that is one column of a report.
+#[cfg(feature = "reports")]
+pub(crate) struct Dump {
+    pub(crate) name: String,
+    pub(crate) objects: quorate_kubernetes::Objects,
+    pub(crate) found: Assessment,
+}
+
+/// Reads and evaluates one file of a comparison. Returns `None` if the file is not a dump.
+#[cfg(feature = "reports")]
+pub(crate) fn compared_dump(
+    file: &std::path::Path,
+    args: &ReportArgs,
+) -> Result<Option<Dump>, Exit> {
+    let into = match args.is_move {
+        true => quorate_kubernetes::Objects::with_ties(),
+        false => quorate_kubernetes::Objects::default(),
+    };
+    let Some((name, objects)) = crate::input::dump(&[file.to_owned()], into) else {
+        return Ok(None);
+    };
+    let objects = objects.map_err(|error| refuse(error, Exit::Failed))?;
+    let source = source::prepare(name, objects, &args.existing, Exit::Failed)?;
+    let found = assessed(&source, &report_options(args, &source))?;
+    let Source { name, objects, .. } = source;
+    Ok(Some(Dump {
+        name,
+        objects,
+        found,
+    }))
+}
+
+#[cfg(feature = "reports")]
+fn report_options(args: &ReportArgs, source: &Source) -> LossOptions {
+    options(
+        &args.existing,
+        source,
+        args.seed..=args.seed.saturating_add(SEEDS - 1),
+    )
+}
+
+pub(crate) fn refuse_flags(flags: &[(&str, bool)]) -> Result<(), Exit> {
     let Some((flag, _)) = flags.iter().find(|(_, is_given)| *is_given) else {
         return Ok(());
     };

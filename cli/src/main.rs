@@ -128,7 +128,7 @@ fn run(line: CommandLine) -> Exit {
         Command::Chaos(args) => existing::chaos(&args).unwrap_or_else(|| chaos::run(&args)),
         Command::Replay(args) => replay::run(&args),
         #[cfg(feature = "reports")]
-        Command::Report(args) => existing::report(&args).unwrap_or_else(|| report::run(&args)),
+        Command::Report(args) => report::run(&args),
         #[cfg(feature = "reports")]
         Command::Data(command) => data::run(&command),
         Command::Examples(args) => examples::run(&args),

@@ -13,7 +13,7 @@ pub(crate) fn run(args: &SchemaArgs) -> Exit {
         SchemaSubject::Manifest => with_aliases(schema_of_manifest()),
         SchemaSubject::Scenario => with_aliases(input::schema_of_scenario()),
         #[cfg(feature = "reports")]
-        SchemaSubject::Report => quorate_planning::report::schema(),
+        SchemaSubject::Report => quorate_planning::document::schema(),
         #[cfg(feature = "live")]
         SchemaSubject::Dns => quorate_name_server::config::json_schema(),
     };

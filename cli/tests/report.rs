@@ -1,5 +1,8 @@
 //! `quorate report`: what it prints and writes, and which requests it refuses.
 
+#[cfg(feature = "reports")]
+mod columns;
+
 use serde_json::Value;
 use std::path::Path;
 use std::process::Output;
@@ -203,7 +206,7 @@ fn report_refuses_impossible_requests_first() {
     );
     let nowhere = quorate(&["report", GOOD, "--html", "no/such/place/r.html"]);
     assert_eq!(nowhere.status.code(), Some(3));
-    let three = quorate(&["report", GOOD, GOOD, GOOD]);
+    let three = quorate(&["report", "--change", GOOD, GOOD, GOOD]);
     assert_eq!(three.status.code(), Some(64));
     let alone = quorate(&["report", GOOD, "--change"]);
     assert_eq!(alone.status.code(), Some(64), "{alone:?}");

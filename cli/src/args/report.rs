@@ -2,13 +2,26 @@
 
 use super::ExistingArgs;
 use clap::Args;
+use quorate_manifest::units::Duration;
 use std::path::PathBuf;
 
 #[derive(Debug, Args)]
 pub(crate) struct ReportArgs {
-    /// One manifest, two manifests to compare, or a kubectl dump; `-` reads from stdin
-    #[arg(required = true, num_args = 1..=2, value_name = "FILE")]
+    /// A manifest or a kubectl dump, or several to compare; `-` reads from stdin
+    #[arg(required = true, num_args = 1.., value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
+    /// Give each file its own column, even if the files could be parts of one dump
+    #[arg(long, conflicts_with = "change")]
+    pub(crate) compare: bool,
+    /// Write an exit plan for a move from the first file (a dump or a manifest) to the second (a manifest)
+    #[arg(long = "move", conflicts_with = "change")]
+    pub(crate) is_move: bool,
+    /// The assumed rate at which data is copied to the new cluster
+    #[arg(long, value_name = "RATE", default_value = "500Mbit/s", requires = "is_move", value_parser = megabits)]
+    pub(crate) copy_rate: f64,
+    /// How long both clusters keep running after the data is copied
+    #[arg(long, value_name = "TIME", default_value = "7d", requires = "is_move")]
+    pub(crate) overlap: Duration,
     /// With two manifests: report the risk, duration and cost of changing the first into the second
     #[arg(long)]
     pub(crate) change: bool,
@@ -66,4 +79,25 @@ pub(crate) struct ReportArgs {
     pub(crate) no_progress: bool,
     #[command(flatten)]
     pub(crate) existing: ExistingArgs,
+    #[command(flatten)]
+    pub(crate) terms: super::TermsArgs,
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("use a positive rate with a unit, such as 500Mbit/s, 1Gbit/s or 60MB/s")]
+struct InvalidRate;
+
+/// Parses a rate, and returns it in Mbit/s.
+fn megabits(text: &str) -> Result<f64, InvalidRate> {
+    let (number, unit) = text.split_at(text.find(char::is_alphabetic).ok_or(InvalidRate)?);
+    let factor = match unit.trim().trim_end_matches("/s") {
+        "Mbit" | "MBit" | "mbit" | "Mb" | "Mbps" | "mbps" => 1.0,
+        "Gbit" | "GBit" | "gbit" | "Gb" | "Gbps" | "gbps" => 1e3,
+        "MB" => 8.0,
+        "GB" => 8e3,
+        _ => return Err(InvalidRate),
+    };
+    let rate = number.trim().parse::<f64>().ok().map(|it| it * factor);
+    rate.filter(|it| it.is_normal() && *it > 0.0)
+        .ok_or(InvalidRate)
 }

@@ -62,7 +62,7 @@ pub(super) fn html(answer: &Answer<'_>) -> String {
     html_with_opening(&page(answer, VERSION, PageUse::Web), &opening(answer))
 }
 
-pub(super) fn json(answer: &Answer<'_>) -> String {
+pub(super) fn json(answer: &Answer<'_>, price: Option<serde_json::Value>) -> String {
     let mut document = json!({
         "version": VERSION,
         "check": answer.verdict(),
@@ -71,6 +71,9 @@ pub(super) fn json(answer: &Answer<'_>) -> String {
     });
     if answer.check.baseline.is_used() {
         document["baseline"] = json!(answer.check.baseline);
+    }
+    if let Some(price) = price {
+        document["price"] = price;
     }
     format!("{document:#}\n")
 }

@@ -37,7 +37,7 @@ pub(super) fn read(
         Some(_) => Objects::sanitizing(),
         None => Objects::default(),
     };
-    let (name, mut objects) = if args.is_live() {
+    let (name, objects) = if args.is_live() {
         list(args, into, bad)?
     } else {
         match input::dump(files, into) {
@@ -50,6 +50,16 @@ pub(super) fn read(
     if let Some(file) = &args.save_dump {
         crate::review::write(file, &objects.sanitized())?;
     }
+    prepare(name, objects, args, bad).map(Some)
+}
+
+/// Checks that the objects describe a running cluster, and applies the overlay.
+pub(super) fn prepare(
+    name: String,
+    mut objects: Objects,
+    args: &ExistingArgs,
+    bad: Exit,
+) -> Result<Source, Exit> {
     if !is_running(&objects) {
         let cause = objects
             .unknown()
@@ -68,15 +78,15 @@ pub(super) fn read(
         changes =
             quorate_impact::overlay(&mut objects, change.map_err(|error| refuse(error, bad))?);
     }
-    Ok(Some(Source {
+    Ok(Source {
         name,
         objects,
         requirements: requirements(args, bad)?,
         changes,
-    }))
+    })
 }
 
-fn is_running(objects: &Objects) -> bool {
+pub(crate) fn is_running(objects: &Objects) -> bool {
     let mut nodes = objects.pods.values().filter_map(|pod| pod.node.as_ref());
     nodes.any(|node| objects.nodes.contains_key(node))
 }
@@ -89,7 +99,7 @@ fn requirements(args: &ExistingArgs, bad: Exit) -> Result<Requirements, Exit> {
     Requirements::read(&text).map_err(|error| refuse(format!("{}: {error}", file.display()), bad))
 }
 
-fn refuse_dump_flags(files: &[PathBuf], args: &ExistingArgs) -> Result<(), Exit> {
+pub(crate) fn refuse_dump_flags(files: &[PathBuf], args: &ExistingArgs) -> Result<(), Exit> {
     // A missing file may have been meant as a dump. Reading it as a manifest reports that it is missing.
     if files.iter().any(|it| it.as_os_str() != "-" && !it.exists()) {
         return Ok(());

@@ -114,9 +114,13 @@ fn report_and_chaos_agree_where_the_seed_matters() {
         let folder = Folder::with(&[node("a1", 2), node("b1", 1), node("c1", 1), first, second]);
         assert_eq!(
             folder.run("chaos dump --json chaos", 1),
-            folder.run("report dump --rto 10m --json report", 1)
+            folder
+                .run("report dump --rto 10m --json report", 1)
+                .replace(" The monthly cost is unknown.", "")
         );
-        assert_eq!(folder.json("chaos"), folder.json("report"));
+        let mut report = folder.json("report");
+        report.as_object_mut().unwrap().remove("price");
+        assert_eq!(folder.json("chaos"), report);
         differ += usize::from(folder.json("report")["cluster"]["losses"][0]["seed"] != 1);
     }
     assert_eq!(differ, 1);

@@ -34,6 +34,8 @@ pub struct Answer<'a> {
     pub workloads: Vec<WorkloadAnswer<'a>>,
     /// What fails the check.
     pub check: Check,
+    /// A sentence about the cost of the cluster, which the summary includes.
+    pub cost: Option<String>,
 }
 
 /// What decides whether a result fails the check.
@@ -122,6 +124,7 @@ impl<'a> Answer<'a> {
             source,
             workloads: by_workload(found, fixes, &check),
             check,
+            cost: None,
         }
     }
 

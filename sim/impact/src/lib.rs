@@ -39,6 +39,7 @@ pub use baseline::{
 pub use domain::LossKind;
 pub use evaluator::CauseKind;
 pub use fixes::{Fix, Patch, fixes};
+pub use model::owners;
 pub use options::LossOptions;
 pub use overlay::{Overlaid, overlay};
 pub use result::{

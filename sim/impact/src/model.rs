@@ -242,7 +242,8 @@ impl ModelPod<'_> {
 pub(crate) type WorkloadKey = (Option<OwnerKind>, Name);
 
 /// The controller of a pod, and its workload: a Deployment in place of its ReplicaSets.
-pub(crate) fn owners<'a>(
+#[must_use]
+pub fn owners<'a>(
     objects: &'a Objects,
     name: &Name,
     pod: &Pod,

@@ -27,7 +27,7 @@ const STYLE: &str = concat!(
 const SCRIPT: &str = concat!(include_str!("html/sort.js"), include_str!("html/player.js"));
 
 /// Fingerprints of both. A test compares them, so that no build needs a hash function for them.
-const STYLE_SHA256: &str = "OyZjxZO+EuR6F9U2ViJci7SeI0BiQ6r7qUN+X8SWTFc=";
+const STYLE_SHA256: &str = "qAKtAK59gC5H5aUEVRSavmkE9OQQ89nmTZqOSWHlxJQ=";
 const SCRIPT_SHA256: &str = "NKJErkiEKb/Yl7F2WToUig8wovniDgHGba6E4WKTOgU=";
 
 /// The whole page.

@@ -1,10 +1,12 @@
-//! Compares two designs with the same data and the same random events.
+//! Compares designs with the same data and the same random events.
 //!
 //! Random streams are named after what they decide, so parts that both designs have in common meet
 //! the same events, and a difference comes from the designs.
 
+mod columns;
 mod headlines;
 
+pub use columns::{Column, ColumnFigures, Compared, Comparison};
 pub(crate) use headlines::headline_table;
 pub use headlines::summary;
 
@@ -29,7 +31,12 @@ pub fn section(a: &PlanningReport, b: &PlanningReport, names: [&str; 2]) -> Page
         figures_table(&figures, names),
         losses_table(a, b, names),
     ];
-    let mut blocks = Vec::from(tables.map(PageBlock::Table));
+    let mut blocks = Vec::from(tables.map(|table| {
+        PageBlock::Table(PageTable {
+            is_stacked: true,
+            ..table
+        })
+    }));
     // Only the second design has sections of its own.
     let problems = a.problems(usize::MAX);
     if !problems.is_empty() {

@@ -84,8 +84,13 @@ fn within(answer: &Answer<'_>, room: Room) -> Summary {
             "Not survived, but not required: {names}."
         )));
     }
+    let cost = answer
+        .cost
+        .as_ref()
+        .map(|it| format!(" {it}"))
+        .unwrap_or_default();
     let totals = [
-        format!("{}: {}.", answer.source, size(found)),
+        format!("{}: {}.{cost}", answer.source, size(found)),
         format!("{} Use --full for details.", tally(found)),
     ];
     let last = remedy(answer).map(str::to_owned).into_iter().chain(totals);

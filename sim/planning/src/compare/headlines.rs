@@ -1,10 +1,11 @@
 //! The few figures by which people choose between two designs.
 
+use super::columns::{Compared, topic_table};
 use crate::availability::minutes_text;
 use crate::objectives::least_available;
 use crate::price::{missing_in_either, missing_sentence};
 use crate::report::PlanningReport;
-use quorate_pages::{PageBlock, PageTable, Summary, TableCell, TableColumn};
+use quorate_pages::{PageBlock, PageTable, Summary};
 
 /// What `quorate report` prints for two manifests.
 #[must_use]
@@ -57,30 +58,8 @@ pub(crate) fn headline_table(
     b: &PlanningReport,
     names: [&str; 2],
 ) -> PageTable {
-    let [first, second] = [a, b].map(|report| {
-        let [survives, recovery, cost] = report
-            .answers()
-            .map(|it| TableCell::text(it.figure).toned(it.tone));
-        let yearly = report.yearly_downtime().unwrap_or_else(|| "-".to_owned());
-        [
-            TableCell::text(report.verdict()),
-            survives,
-            recovery,
-            TableCell::text(yearly),
-            cost,
-        ]
-    });
-    let columns = ["topic", names[0], names[1]].map(TableColumn::words);
-    let mut table = PageTable::new("comparison-summary", "", columns.to_vec());
-    let topics = [
-        "Objectives",
-        "Survives",
-        "Recovery",
-        "Downtime",
-        "Monthly cost",
-    ];
-    for ((topic, first), second) in topics.into_iter().zip(first).zip(second) {
-        table.push(vec![TableCell::text(topic), first, second]);
-    }
-    table
+    topic_table(&[
+        (names[0], Compared::Design(a)),
+        (names[1], Compared::Design(b)),
+    ])
 }

@@ -1,0 +1,94 @@
+//! The verdict of an exit plan, and its summary for the terminal.
+
+use super::ExitPlan;
+use crate::compare::Comparison;
+use crate::opening::some_of;
+use crate::report::PlanningReport;
+use quorate_manifest::text::count_text;
+use quorate_pages::{PageBlock, PageTable, Summary, first_blocks};
+
+pub(super) const NO_MOVE: &str = "The new manifest describes no move. Add `oldCluster` to a listener, \
+                                  and add your databases to `spec.migration.dataSets`.";
+
+impl ExitPlan {
+    /// Returns what the terminal shows without `--full`.
+    #[must_use]
+    pub fn summary(&self, both: &Comparison<'_>, new: &PlanningReport) -> Summary {
+        let others = [
+            ("Ties", self.ties_text()),
+            ("Workloads", self.coverage_text()),
+        ];
+        let rows = self.estimate.rows().into_iter().chain(others);
+        let table = PageTable::of_words(
+            ["move", "result"],
+            rows.map(|(topic, text)| [topic.to_owned(), text]),
+        );
+        let mut notes = first_blocks(self.cautions(), 1);
+        notes.push(PageBlock::Text(
+            "Use --full or --html FILE for the steps, their ways back and the rehearsal."
+                .to_owned(),
+        ));
+        Summary {
+            verdict: self.verdict(new),
+            groups: vec![both.blocks(), vec![PageBlock::Table(table)], notes],
+        }
+    }
+
+    pub(super) fn verdict(&self, new: &PlanningReport) -> String {
+        let result = match self.uncovered().count() {
+            _ if self.rehearsal.is_none() => "was not rehearsed".to_owned(),
+            _ if !self.passed() => "fails its simulated rehearsal".to_owned(),
+            0 => "passes its simulated rehearsal".to_owned(),
+            count => format!(
+                "passes its simulated rehearsal, which leaves out {} with volumes",
+                count_text(count, "workload")
+            ),
+        };
+        format!("The move {result}. The new design {}.", new.verdict())
+    }
+
+    pub(super) fn ties_text(&self) -> String {
+        match &self.ties {
+            None => "Not checked, because the old cluster is a manifest and not a dump.".to_owned(),
+            Some(ties) if ties.not_checked.is_empty() => ties.headline(),
+            Some(ties) => format!("{} The check is incomplete.", ties.headline()),
+        }
+    }
+
+    pub(super) fn coverage_text(&self) -> String {
+        let left = self.not_rehearsed.len();
+        let all = count_text(left + self.rehearsed.len(), "workload");
+        format!(
+            "Not rehearsed: {left} of {all}, including {} with volumes.",
+            self.uncovered().count()
+        )
+    }
+
+    /// Lists the gaps in the plan, the most important first.
+    pub(super) fn cautions(&self) -> Vec<PageBlock> {
+        let mut texts = Vec::new();
+        match &self.rehearsal {
+            None => texts.push(NO_MOVE.to_owned()),
+            Some(it) if !it.passed() => texts.push(it.verdict()),
+            Some(_) => {}
+        }
+        if !self.unmatched.is_empty() {
+            texts.push(format!(
+                "These names in data sets match no workload of the old cluster, or several: {}. \
+                 Use --section not-rehearsed to list the workloads.",
+                some_of(&self.unmatched)
+            ));
+        }
+        let uncovered: Vec<&str> = self.uncovered().map(|it| it.name.as_str()).collect();
+        if !uncovered.is_empty() {
+            texts.push(format!(
+                "No step moves the data of these workloads: {}. Add them to `spec.migration.dataSets`.",
+                some_of(&uncovered)
+            ));
+        }
+        if self.rehearsal.iter().any(|it| it.listeners.is_empty()) {
+            texts.push("No step moves the traffic. Add `oldCluster` to a listener.".to_owned());
+        }
+        texts.into_iter().map(PageBlock::Caution).collect()
+    }
+}
