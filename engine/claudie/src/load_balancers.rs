@@ -130,6 +130,7 @@ fn translate_role(
         target_pools,
         service: false,
         reserved_for: None,
+        old_cluster: None,
         proxy_protocol: proxied && role.settings.is_none_or(|settings| settings.proxy_protocol),
         sticky_sessions: role
             .settings

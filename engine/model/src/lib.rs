@@ -21,3 +21,4 @@ pub mod scheduling;
 pub mod storage;
 pub mod timing;
 pub mod topology;
+pub mod traffic;

@@ -21,7 +21,7 @@ pub use settings::NodeSettings;
 pub use spec::ResourceSpec;
 
 use ipnet::Ipv4Net;
-use quorate_manifest::manifest::{BackendCheck, Protocol, Taint};
+use quorate_manifest::manifest::{BackendCheck, OldCluster, Protocol, Taint};
 use serde::{Deserialize, Serialize};
 use std::net::Ipv4Addr;
 
@@ -76,6 +76,9 @@ pub struct ForwardedPort {
     /// These backends get traffic only while no other one works.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub avoided: Vec<Ipv4Addr>,
+    /// The cluster that gets the connections that have not been shifted to the backends.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old_cluster: Option<OldCluster>,
 }
 
 impl ForwardedPort {

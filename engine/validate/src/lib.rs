@@ -33,6 +33,7 @@ mod mtu;
 mod name_servers;
 mod names;
 mod needs;
+mod old_cluster;
 mod orchestrator;
 mod pools;
 mod ports;
@@ -154,6 +155,10 @@ pub const CODES: &[&str] = &[
     "proxy-protocol-to-api",
     "api-target-port",
     "port-clash",
+    // old cluster
+    "old-cluster-unsupported",
+    "old-cluster-invalid",
+    "old-cluster-in-use",
     // logins
     "ssh-key-malformed",
     // balancers
@@ -353,6 +358,7 @@ pub fn validate(manifest: &Manifest) -> Vec<Finding> {
         amounts::validate,
         limits::validate,
         ports::validate,
+        old_cluster::validate,
         logins::validate,
         load_balancers::validate,
         dns::validate,

@@ -180,7 +180,7 @@ pub(super) fn unique_names<T>(
 
 /// Whether a text is an IPv4 address or a host name. A text of numbers must be an address, and
 /// a range like `10.0.0.11-13` is none.
-fn is_host(text: &str) -> bool {
+pub(super) fn is_host(text: &str) -> bool {
     let numeric = |part: &str| part.bytes().all(|b| b.is_ascii_digit());
     if text.split('.').all(numeric) {
         return text.parse::<Ipv4Addr>().is_ok();

@@ -57,7 +57,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-fn require_port(path: &Path, port: u16, found: &mut Vec<Finding>) {
+pub(super) fn require_port(path: &Path, port: u16, found: &mut Vec<Finding>) {
     if port == 0 {
         found.push(
             Finding::error("port-zero", path, "port 0 cannot be used")

@@ -158,6 +158,7 @@ pub(super) fn all_cases() -> Vec<RuleCase> {
         super::amounts::tests::cases(),
         super::limits::tests::cases(),
         super::ports::tests::cases(),
+        super::old_cluster::tests::cases(),
         super::logins::tests::cases(),
         super::load_balancers::tests::cases(),
         super::dns::tests::cases(),

@@ -84,6 +84,25 @@ proxy_is_outdated() {
         END { exit !found }' "$proxy_config" 2>/dev/null
 }
 
+# shifted_listeners FILE: prints the listeners of a configuration that have an old cluster: name, backend,
+# port, and the ports of the new and the old cluster.
+shifted_listeners() {
+    [ ! -e "$1" ] || sed -n 's/^ *# old-cluster //p' "$1"
+}
+
+# Sets epoch, step and percent to the stored traffic share of the new cluster.
+share_map=$etc/share.map
+read_share() {
+    epoch=0 step=0 percent=0
+    [ ! -e "$share_map" ] || { read -r _ epoch && read -r _ step && read -r _ percent; } <"$share_map"
+}
+
+# Prints the stored share and the listeners that use it, if there are any.
+print_share() {
+    listeners=$(shifted_listeners "$etc/balancer.cfg" | awk '{ printf " %s", $1 }')
+    [ -z "$listeners" ] || ! read_share || echo "share $epoch $step $percent$listeners"
+}
+
 # Removes it.
 remove_proxy() {
     if systemd; then
@@ -99,5 +118,6 @@ remove_proxy() {
     fi
     rm -f "$proxy_config" "$proxy_config.new" "$proxy_config.before" "$proxy_pid" "$proxy_log"
     rm -f "/run/quorate-$proxy.sock" "$var/$proxy" "$var/$proxy.json"
+    [ "$proxy" != balancer ] || rm -f "$share_map"
     [ "$proxy" != api-proxy ] || write_hosts_block ""
 }

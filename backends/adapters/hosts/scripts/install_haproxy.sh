@@ -2,7 +2,8 @@
 # new ones are accepted all the time. If the new configuration does not work, the old one stays in
 # use. Q_OWNER; Q_PRINT: fingerprint of the spec; Q_PROXY: its name; Q_CONFIG: its configuration;
 # Q_HOSTS: lines for /etc/hosts. For the failover agent of a load balancer, Q_FORWARDS: the ports that it
-# sets up; Q_PUBLIC: the address for clients.
+# sets up; Q_PUBLIC: the address for clients. For a load balancer, Q_SHARE: the newest known traffic share;
+# Q_DIRECT: its TCP ports without an old cluster; Q_SHIFTED: the ports that have one on other machines.
 
 check_prepared
 lock
@@ -92,6 +93,7 @@ reload_proxy() {
 
 printf '%s\n' "$Q_CONFIG" >"$proxy_config.new"
 [ -e /proc/net/if_inet6 ] || sed -i '/^ *bind \[::\]/d' "$proxy_config.new"
+[ -z "${Q_SHARE:-}" ] || prepare_old_cluster
 said=$("$haproxy" -c -f "$proxy_config.new" 2>&1) || {
     rm -f "$proxy_config.new"
     fail 65 "$("$haproxy" -v | head -n 1) rejects its configuration: $said"
@@ -163,8 +165,9 @@ if [ -n "$restart" ] || [ -e "$before" ] || ! cmp -s "$proxy_config.new" "$proxy
         esac
         fail 1 "the $proxy does not start: $said"
     }
-    drain_proxy
 fi
+[ -z "${Q_SHARE:-}" ] || finish_old_cluster
+drain_proxy
 rm -f "$proxy_config.new" "$before"
 [ "$proxy" != api-proxy ] || write_hosts_block "$Q_HOSTS"
 if [ "${Q_FORWARDS:-[]}" != '[]' ]; then

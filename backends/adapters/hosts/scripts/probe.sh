@@ -79,6 +79,7 @@ for name in balancer api-proxy; do
     [ ! -e "$var/$name" ] || echo "proxy $name $(cat "$var/$name") $(proxy_digest)" \
         "$(yes_or_no proxy_is_sound)"
 done
+print_share
 # An agent of an earlier release is not confined, and uses the credentials of the cluster's administrator.
 failover_is_current() {
     is_active quorate-failover.service && grep -qs '^NoNewPrivileges=' "$failover_unit"

@@ -11,6 +11,7 @@
 //! them are. These words are in files on machines, so they stay.
 
 mod api_proxy;
+mod old_cluster;
 
 pub(crate) use api_proxy::{api_proxy, hosts_lines};
 
@@ -44,6 +45,7 @@ const READINESS_PORT: u16 = 7444;
 #[must_use]
 pub(crate) fn load_balancer(forwards: &[ForwardedPort]) -> String {
     let mut text = common_config("balancer", 20_000);
+    old_cluster::resolvers(&mut text, forwards);
     for forward in forwards.iter().filter(|it| !it.needs_agent()) {
         port_config(&mut text, forward, &ServiceOptions::default());
     }
@@ -83,21 +85,20 @@ fn port_config(text: &mut String, forward: &ForwardedPort, options: &ServiceOpti
         }
         text.push_str("    tcp-request connection reject\n");
     }
-    writeln!(text, "    default_backend {name}").expect("text grows");
+    match &forward.old_cluster {
+        Some(old) => old_cluster::route(text, &name, forward, old),
+        None => writeln!(text, "    default_backend {name}").expect("text grows"),
+    }
     let backs: &[_] = match (forward.api, options.health_port) {
         (true, _) => &[("", BackendKind::Alive), ("-whole", BackendKind::Ready)],
         (false, Some(port)) => &[("", BackendKind::WithPods(port))],
         (false, None) => &[("", BackendKind::Other)],
     };
     for (suffix, back) in backs {
-        writeln!(text, "\nbackend {name}{suffix}").expect("text grows");
-        // A hash of the client's address instead of a table, so that a client keeps its server
-        // after a reload and on every load balancer.
-        text.push_str(if forward.sticky {
-            "    balance source\n    hash-type consistent\n"
-        } else {
-            "    balance roundrobin\n"
-        });
+        backend_header(text, &format!("{name}{suffix}"), forward.sticky);
+        if let Some(old) = &forward.old_cluster {
+            old_cluster::http_check(text, port, old, forward.proxy_protocol);
+        }
         backend_checks(text, &forward.check, *back, forward.proxy_protocol);
         let is_avoided = |it: &ProxyBackend| forward.avoided.contains(&it.address);
         if *back == BackendKind::Alive {
@@ -114,6 +115,17 @@ fn port_config(text: &mut String, forward: &ForwardedPort, options: &ServiceOpti
             server_line(text, backend, forward.target_port, more);
         }
     }
+}
+
+fn backend_header(text: &mut String, name: &str, sticky: bool) {
+    writeln!(text, "\nbackend {name}").expect("text grows");
+    // A hash of the client's address instead of a table, so that a client keeps its server
+    // after a reload and on every load balancer.
+    text.push_str(if sticky {
+        "    balance source\n    hash-type consistent\n"
+    } else {
+        "    balance roundrobin\n"
+    });
 }
 
 /// While only some API servers are ready (`ailing`), new connections go to those. If all or none

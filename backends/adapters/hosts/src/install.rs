@@ -4,9 +4,9 @@ use crate::egress::with_egress;
 use crate::machine::RemoteMachine;
 use crate::scripts::{
     ACCESS, EGRESS, FAILOVER_LIB, HAPROXY_LIB, HOST_SETTINGS, INSTALL_HAPROXY, MARK_PREPARED,
-    MESH_DOWN, MESH_UP, OTHER_CLUSTER, OTHER_FIREWALLS, PACKAGES, PODS, PREPARE_MACHINE,
-    REMOVE_FAILOVER, REMOVE_HAPROXY, REMOVE_KUBERNETES, REMOVE_LINKS, REMOVE_PEER, REMOVE_STANDBY,
-    RESET, SET_LINKS, STANDBY_LIB,
+    MESH_DOWN, MESH_UP, OLD_CLUSTER, OTHER_CLUSTER, OTHER_FIREWALLS, PACKAGES, PODS,
+    PREPARE_MACHINE, REMOVE_FAILOVER, REMOVE_HAPROXY, REMOVE_KUBERNETES, REMOVE_LINKS, REMOVE_PEER,
+    REMOVE_STANDBY, RESET, SET_LINKS, STANDBY_LIB,
 };
 use crate::{
     JobRunner, LIMIT, MachineAdapter, MachineJob, PREPARE_LIMIT, haproxy, kubernetes, links,
@@ -44,9 +44,10 @@ impl<R: JobRunner> MachineAdapter<R> {
                 let config = haproxy::load_balancer(forwards);
                 let of_agent: Vec<_> = forwards.iter().filter(|it| it.needs_agent()).collect();
                 let of_agent = serde_json::to_string(&of_agent).expect("a spec is plain data");
-                let job = install_haproxy("balancer", fingerprint, config, String::new())
+                let mut job = install_haproxy("balancer", fingerprint, config, String::new())
                     .with("Q_FORWARDS", of_agent)
                     .with("Q_PUBLIC", at.destination.address.clone());
+                job.arguments.extend(self.share_arguments(forwards).await);
                 at.run_with_packages(job).await?;
                 Ok(Reply::Done)
             }
@@ -220,7 +221,7 @@ fn install_haproxy(
     config: String,
     names: String,
 ) -> MachineJob<'static> {
-    let parts = [PACKAGES, HAPROXY_LIB, INSTALL_HAPROXY];
+    let parts = [PACKAGES, HAPROXY_LIB, OLD_CLUSTER, INSTALL_HAPROXY];
     MachineJob::changing("configure HAProxy", &parts, PREPARE_LIMIT)
         .with("Q_PROXY", name.to_owned())
         .with("Q_PRINT", format!("{fingerprint:016x}"))

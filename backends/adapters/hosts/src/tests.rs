@@ -3,6 +3,7 @@
 mod mesh;
 mod packages;
 mod scripted_runner;
+mod traffic;
 
 use super::*;
 use crate::scripts::{ISCSI, MARK_PREPARED, RBD};

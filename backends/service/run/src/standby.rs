@@ -22,9 +22,6 @@ use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 
-/// What others are told about the process that has the state.
-const COMMAND: &str = "quorate run";
-
 /// The pause before the next try to take the state.
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -34,7 +31,7 @@ pub async fn serve(settings: &ServiceSettings, manifest: Arc<Manifest>) -> Servi
     let command = if is_installed {
         LockHolder::STANDBY
     } else {
-        COMMAND
+        LockHolder::SERVICE
     };
     let (sender, requests) = unbounded_channel();
     if let Err(error) = watch_requests(settings.file.clone(), sender.clone()) {

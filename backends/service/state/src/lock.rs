@@ -29,6 +29,9 @@ pub struct LockHolder {
 }
 
 impl LockHolder {
+    /// The command of the service that reconciles continuously.
+    pub const SERVICE: &str = "quorate run";
+
     /// The command of a standby on a machine. It gives a state in a bucket to any other one that asks.
     pub const STANDBY: &str = "quorate standby";
 

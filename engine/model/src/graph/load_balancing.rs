@@ -93,6 +93,7 @@ pub(super) fn forwards(topology: &Topology, node: &Node) -> Vec<ForwardedPort> {
             protocol: role.protocol,
             service: role.service,
             avoided: avoided.map(|node| node.mesh_address).collect(),
+            old_cluster: role.old_cluster.clone(),
         }
     };
     roles_on(topology, node).map(forward).collect()

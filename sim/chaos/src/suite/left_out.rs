@@ -59,5 +59,14 @@ pub fn left_out(manifest: &Arc<Manifest>) -> Vec<String> {
     all.into_iter()
         .filter(|(name, ..)| failures.iter().all(|it| it.scenario.name != *name))
         .map(|(_, what, why)| format!("{what} is not simulated, because {why}"))
+        .chain(old_cluster(manifest))
         .collect()
+}
+
+fn old_cluster(manifest: &Manifest) -> Option<String> {
+    let sentence =
+        "the old cluster is not simulated, so the results apply once all traffic is shifted";
+    let mut listeners = manifest.spec.load_balancers.iter().flat_map(|it| &it.roles);
+    let is_migrating = listeners.any(|it| it.old_cluster.is_some());
+    is_migrating.then(|| sentence.to_owned())
 }

@@ -26,11 +26,15 @@ pub fn health_checks(manifest: &Manifest) -> BTreeMap<String, HealthCheck> {
             .find(|lb| lb.name == dns.load_balancer);
         let roles = balancer.map_or(&[][..], |balancer| &balancer.roles);
         let tcp = |role: &&LbRole| role.protocol == manifest::Protocol::Tcp;
-        // API servers first: they report their own readiness. No Service need have taken its port.
-        let role = roles
-            .iter()
-            .filter(tcp)
-            .min_by_key(|role| (role.kind != LbKind::Api, role.service));
+        // A listener with an old cluster comes first, because it serves even while this cluster is down.
+        // API servers are next: they report their own readiness. No Service need have taken its port.
+        let role = roles.iter().filter(tcp).min_by_key(|role| {
+            (
+                role.old_cluster.is_none(),
+                role.kind != LbKind::Api,
+                role.service,
+            )
+        });
         let Some(role) = role else { continue };
         for name in dns.full_names() {
             let name = name.to_ascii_lowercase();

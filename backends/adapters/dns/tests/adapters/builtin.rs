@@ -152,6 +152,20 @@ fn health_checks_match_the_load_balancer_role() {
     assert_eq!(probes.len(), 3);
 }
 
+#[test]
+fn health_checks_prefer_a_listener_with_an_old_cluster_to_the_api() {
+    let text = include_bytes!("../../../../../scenarios/manifests/three-clouds.yaml");
+    let mut manifest = quorate_manifest::manifest::load(text, None)
+        .manifest
+        .unwrap();
+    let api = manifest.spec.load_balancers[0].roles[0].clone();
+    manifest.spec.load_balancers[1].roles.push(api);
+    assert_eq!(health_checks(&manifest)["shop.example.com"].port, 6443);
+    let old = serde_json::from_str(r#"{"addresses": ["203.0.113.7"]}"#).unwrap();
+    manifest.spec.load_balancers[1].roles[0].old_cluster = Some(old);
+    assert_eq!(health_checks(&manifest)["shop.example.com"].port, 443);
+}
+
 #[tokio::test]
 async fn advice_on_unusable_names_helps() {
     let place = tempfile::tempdir().unwrap();

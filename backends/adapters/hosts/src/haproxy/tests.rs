@@ -27,6 +27,7 @@ fn forward(role: &str, port: u16) -> ForwardedPort {
         sticky: false,
         protocol: Default::default(),
         service: false,
+        old_cluster: None,
         avoided: Vec::new(),
     }
 }

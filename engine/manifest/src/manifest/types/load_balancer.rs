@@ -55,6 +55,40 @@ pub struct LbRole {
     /// that requests the port gets it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reserved_for: Option<String>,
+    /// The cluster that you are migrating from. It gets all new connections until you move them with
+    /// `quorate traffic shift`, and whenever this cluster has no healthy backend. You can remove the
+    /// field only at a share of 100%. Requires a TCP listener of the kind `ingress` without `service`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old_cluster: Option<OldCluster>,
+}
+
+/// The entry point of a cluster that you are migrating from. A load balancer changes an existing
+/// listener only if one of the addresses passes the health check.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct OldCluster {
+    /// The IP addresses or fully qualified DNS names of the old cluster's load balancer or nodes. A
+    /// name is resolved again every few seconds, and up to 8 of its IPv4 addresses are used. Do not
+    /// use the name that you move to this cluster.
+    pub addresses: Vec<String>,
+    /// The port that the old cluster listens on. Defaults to the listener's `port`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub port: Option<u16>,
+    /// Sends the client's address to the old cluster with the PROXY protocol.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub proxy_protocol: bool,
+    /// The path of an HTTP health check for the backends of both clusters, such as `/healthz`. Status
+    /// codes from 200 to 399 pass. By default, a backend only has to accept connections.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub health_path: Option<String>,
+    /// The `Host` header and the TLS server name of the health check. Set it if an ingress controller
+    /// routes by hostname. The header defaults to `localhost`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub health_host: Option<String>,
+    /// Whether the health check uses TLS. The certificate is not verified. Defaults to true if the
+    /// listener's port is 443 or 8443.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub health_tls: Option<bool>,
 }
 
 impl LbRole {

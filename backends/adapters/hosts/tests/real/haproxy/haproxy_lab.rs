@@ -139,6 +139,7 @@ pub(super) fn balancer_with(nodes: &[TestMachine], check: BackendCheck) -> Resou
         sticky: port == STICKY,
         protocol: Default::default(),
         service: false,
+        old_cluster: None,
         avoided: Vec::new(),
     };
     ResourceSpec::LoadBalancer {

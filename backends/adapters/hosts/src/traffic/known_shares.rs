@@ -1,0 +1,174 @@
+//! Passes the traffic share on to load balancers that are new or have missed a change.
+//!
+//! The share can change at any time and from any computer, so an installation reads it again from
+//! the recorded value and from the load balancers that observations have found.
+
+use super::{parse_share, share_argument};
+use crate::machine::RemoteMachine;
+use crate::scripts::HAPROXY_LIB;
+use crate::{JobRunner, MachineAdapter, MachineJob, SshDestination};
+use quorate_model::call::MachineReport;
+use quorate_model::resource::{ForwardedPort, Kind, ResourceId};
+use quorate_model::traffic::TrafficShare;
+use std::collections::BTreeMap;
+use std::future::poll_fn;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::task::Poll;
+use std::time::Duration;
+
+/// How long an installation waits for other load balancers. The one that it replaces may be down.
+const READ_LIMIT: Duration = Duration::from_secs(5);
+
+type RecordedShare = Box<dyn Fn() -> Option<TrafficShare> + Send + Sync>;
+
+/// What an adapter knows about the share.
+#[derive(Default)]
+pub(crate) struct KnownShares {
+    recorded: Option<RecordedShare>,
+    is_service: bool,
+    observed: Mutex<ObservedShares>,
+}
+
+#[derive(Default)]
+struct ObservedShares {
+    newest: TrafficShare,
+    /// The machines that have reported a share.
+    balancers: BTreeMap<ResourceId, SshDestination>,
+}
+
+impl KnownShares {
+    fn observed(&self) -> MutexGuard<'_, ObservedShares> {
+        self.observed.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn recorded(&self) -> TrafficShare {
+        self.recorded
+            .as_ref()
+            .and_then(|read| read())
+            .unwrap_or_default()
+    }
+
+    /// Remembers a share, and returns the newest one so far.
+    fn learn(&self, share: TrafficShare) -> TrafficShare {
+        let mut observed = self.observed();
+        observed.newest = observed.newest.max(share);
+        observed.newest
+    }
+
+    /// Forgets a machine if it was replaced by one at another address.
+    pub(crate) fn forget_replaced(&self, machine: &ResourceId, destination: &SshDestination) {
+        let mut observed = self.observed();
+        observed
+            .balancers
+            .retain(|id, known| id != machine || *known == *destination);
+    }
+
+    /// Remembers the share in the output of a probe. If it is outdated, reports the load balancer as drifted.
+    pub(crate) fn observe<R>(
+        &self,
+        at: &RemoteMachine<'_, R>,
+        probe: &str,
+        report: &mut MachineReport,
+    ) {
+        let Some((share, _)) = parse_share(probe) else {
+            self.observed().balancers.remove(&at.machine);
+            return;
+        };
+        self.observed()
+            .balancers
+            .insert(at.machine.clone(), at.destination.clone());
+        let observed = self.learn(share);
+        // A plan that the user confirms must not depend on the order in which machines respond.
+        let newest = self
+            .recorded()
+            .max(if self.is_service { observed } else { share });
+        for (kind, fingerprint) in &mut report.installed {
+            if *kind == Kind::LoadBalancer && newest.percent != share.percent {
+                *fingerprint = 0;
+            }
+        }
+    }
+}
+
+impl<R: JobRunner> MachineAdapter<R> {
+    /// Sets the function that reads the share that was last recorded. A service observes repeatedly,
+    /// so it also detects a load balancer that is behind the other ones.
+    #[must_use]
+    pub fn with_shares(
+        mut self,
+        is_service: bool,
+        recorded: impl Fn() -> Option<TrafficShare> + Send + Sync + 'static,
+    ) -> Self {
+        self.shares.is_service = is_service;
+        self.shares.recorded = Some(Box::new(recorded));
+        self
+    }
+
+    /// Returns the arguments about the share for the installation of a load balancer.
+    pub(crate) async fn share_arguments(
+        &self,
+        forwards: &[ForwardedPort],
+    ) -> [(&'static str, String); 3] {
+        let shifted = self.read_balancers().await;
+        let share = self.shares.learn(self.shares.recorded());
+        let ports = |is_meant: &dyn Fn(&ForwardedPort) -> bool| {
+            let meant = forwards
+                .iter()
+                .filter(|it| it.protocol.is_tcp() && is_meant(it));
+            meant
+                .map(|it| it.port.to_string())
+                .collect::<Vec<_>>()
+                .join(" ")
+        };
+        [
+            ("Q_SHARE", share_argument(share)),
+            ("Q_DIRECT", ports(&|it| it.old_cluster.is_none())),
+            ("Q_SHIFTED", ports(&|it| shifted.contains(&it.role))),
+        ]
+    }
+
+    /// Reads the shares of all load balancers concurrently, and returns their listeners with an old cluster.
+    async fn read_balancers(&self) -> Vec<String> {
+        let balancers = self.shares.observed().balancers.clone();
+        let mut reads = Vec::new();
+        for (machine, destination) in balancers {
+            reads.push(Box::pin(self.read_balancer(machine, destination)));
+        }
+        let mut listeners = Vec::new();
+        poll_fn(|context| {
+            reads.retain_mut(|read| match read.as_mut().poll(context) {
+                Poll::Pending => true,
+                Poll::Ready(found) => {
+                    listeners.extend(found.unwrap_or_default());
+                    false
+                }
+            });
+            if reads.is_empty() {
+                Poll::Ready(())
+            } else {
+                Poll::Pending
+            }
+        })
+        .await;
+        listeners
+    }
+
+    async fn read_balancer(
+        &self,
+        machine: ResourceId,
+        destination: SshDestination,
+    ) -> Option<Vec<String>> {
+        // A deleted machine has no pinned key, and its address may belong to someone else by now.
+        self.host_keys.get(&machine)?;
+        let job = MachineJob::reading(
+            "read the traffic share",
+            &[HAPROXY_LIB, "print_share"],
+            READ_LIMIT,
+        );
+        let read = self.runner.run(&machine, &destination, &job);
+        let output = tokio::time::timeout(READ_LIMIT, read).await.ok()?.ok()?;
+        let (share, listeners) = parse_share(&output.stdout)?;
+        self.shares.learn(share);
+        Some(listeners)
+    }
+}

@@ -1,0 +1,160 @@
+//! Listeners that also forward to an old cluster. Their values become part of HAProxy's configuration.
+
+use super::names::is_host;
+use super::ports::require_port;
+use super::view::{ManifestView, with_paths};
+use quorate_manifest::diagnostic::{Finding, Path};
+use quorate_manifest::manifest::{LbKind, LbRole, LoadBalancer, OldCluster};
+use std::net::IpAddr;
+
+const INVALID: &str = "old-cluster-invalid";
+
+pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+    for (path, balancer) in with_paths(view.spec_path("loadBalancers"), &view.spec.load_balancers) {
+        for (path, role) in with_paths(path.field("roles"), &balancer.roles) {
+            let Some(old) = &role.old_cluster else {
+                continue;
+            };
+            let (path, before) = (path.field("oldCluster"), found.len());
+            found.extend(unsupported(&path, role));
+            require_port(&path.field("port"), old.port.unwrap_or(1), found);
+            let same_port = old.port.is_none_or(|port| port == role.port);
+            let own = own_addresses(view, balancer, same_port);
+            addresses(&path.field("addresses"), old, &own, found);
+            health_check(&path, old, found);
+            if found.len() == before {
+                found.push(in_use(&path, balancer, role));
+            }
+        }
+    }
+}
+
+fn in_use(path: &Path, balancer: &LoadBalancer, role: &LbRole) -> Finding {
+    let message = format!(
+        "`{}/{}` sends all connections to the old cluster until you shift them",
+        balancer.name, role.name
+    );
+    Finding::warning("old-cluster-in-use", path, message)
+        .why("simulated failures and reports assume that this cluster already gets all traffic")
+        .fix("remove `oldCluster` after `quorate traffic shift` has reached 100%")
+}
+
+fn unsupported(path: &Path, role: &LbRole) -> Option<Finding> {
+    let (message, fix) = if role.kind == LbKind::Api || !role.protocol.is_tcp() {
+        (
+            "only a TCP listener of the kind `ingress` can forward to an old cluster",
+            "remove `oldCluster` from this listener",
+        )
+    } else if role.service {
+        (
+            "a listener for Services cannot forward to an old cluster, because it closes without its Service",
+            "during the migration, remove `service` and set `targetPort` to the Service's node port",
+        )
+    } else {
+        return None;
+    };
+    Some(Finding::error("old-cluster-unsupported", path, message).fix(fix))
+}
+
+/// The addresses that lead to this cluster. An existing host can serve the old one at another port.
+fn own_addresses(view: ManifestView<'_>, balancer: &LoadBalancer, same_port: bool) -> Vec<String> {
+    let records = view.spec.dns.iter();
+    let mut own: Vec<String> = records.flat_map(|dns| dns.full_names()).collect();
+    if same_port {
+        let pools = view.spec.node_pools.iter();
+        let pools = pools.filter(|pool| balancer.pools.contains(&pool.name));
+        own.extend(pools.flat_map(|it| &it.hosts).map(|it| it.address.clone()));
+        own.extend(["localhost", "127.0.0.1", "::1"].map(str::to_owned));
+    }
+    own
+}
+
+fn addresses(path: &Path, old: &OldCluster, own: &[String], found: &mut Vec<Finding>) {
+    let fix = "write the old cluster's own address, like `203.0.113.7` or `lb.example.net`, and its port in `port`";
+    if old.addresses.is_empty() {
+        found.push(Finding::error(INVALID, path, "the old cluster has no address").fix(fix));
+    }
+    for (path, address) in with_paths(path.clone(), &old.addresses) {
+        let name = address.strip_suffix('.').unwrap_or(address);
+        let ip = address.parse::<IpAddr>().ok();
+        let is_name = is_host(name) && name.parse::<IpAddr>().is_err();
+        let is_own = own.iter().any(|it| it.eq_ignore_ascii_case(name));
+        let message = if ip.is_none() && !is_name {
+            format!("`{address}` is neither an IP address nor a DNS name")
+        } else if is_own || ip.is_some_and(|it| it.is_unspecified()) {
+            format!("`{address}` leads back to the load balancers of this cluster")
+        } else {
+            continue;
+        };
+        found.push(Finding::error(INVALID, &path, message).fix(fix));
+    }
+}
+
+fn health_check(path: &Path, old: &OldCluster, found: &mut Vec<Finding>) {
+    let is_allowed = |c: char| c.is_ascii_graphic() && !"'\"\\#".contains(c);
+    let mistake = match &old.health_path {
+        Some(text) if !text.starts_with('/') || !text.chars().all(is_allowed) => Some((
+            path.field("healthPath"),
+            format!("`{text}` is not the path of a URL"),
+        )),
+        None if old.health_host.is_some() || old.health_tls.is_some() => Some((
+            path.clone(),
+            "`healthHost` and `healthTls` require `healthPath`".to_owned(),
+        )),
+        _ => None,
+    };
+    if let Some((path, message)) = mistake {
+        let fix = "write `healthPath` like `/healthz`, with special characters percent-encoded";
+        found.push(Finding::error(INVALID, &path, message).fix(fix));
+    }
+    if let Some(host) = old.health_host.as_ref().filter(|it| !is_host(it)) {
+        let message = format!("`{host}` is not a hostname");
+        let finding = Finding::error(INVALID, &path.field("healthHost"), message);
+        found.push(finding.fix("write it like `shop.example.com`"));
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::INVALID;
+    use crate::rule_cases::{RuleCase, assert_codes, case};
+    use serde_json::{Value, json};
+
+    const OLD: &str = "/spec/loadBalancers/1/roles/0/oldCluster";
+
+    pub(crate) fn cases() -> Vec<RuleCase> {
+        let valid = || json!({"addresses": ["203.0.113.7", "2001:db8::7", "LB.example.net."]});
+        let with = |code: &'static str, field: &str, value: Value| {
+            case(code, OLD, valid()).and_set(&format!("{OLD}/{field}"), value)
+        };
+        let service = json!({"name": "http", "kind": "ingress", "port": 80, "service": true, "oldCluster": valid()});
+        let udp = json!({"name": "quic", "kind": "ingress", "port": 443, "protocol": "udp", "oldCluster": valid()});
+        let unsupported = "old-cluster-unsupported";
+        vec![
+            with("old-cluster-in-use", "healthPath", json!("/up?a=%20")).with_warning(),
+            case(
+                unsupported,
+                "/spec/loadBalancers/0/roles/0/oldCluster",
+                valid(),
+            ),
+            case(unsupported, "/spec/loadBalancers/1/roles/-", service),
+            case(unsupported, "/spec/loadBalancers/1/roles/-", udp),
+            with("port-zero", "port", json!(0)),
+            with(INVALID, "addresses", json!([])),
+            with(INVALID, "addresses", json!(["lb.example.net:443"])),
+            with(INVALID, "addresses", json!(["WWW.example.com."])),
+            with(INVALID, "addresses", json!(["0.0.0.0"])),
+            with(INVALID, "healthPath", json!("healthz")),
+            with(INVALID, "healthPath", json!("/it's")),
+            with(INVALID, "healthPath", json!("/healthz\n")),
+            with(INVALID, "healthTls", json!(true)),
+            with(INVALID, "healthHost", json!("my shop"))
+                .and_set(&format!("{OLD}/healthPath"), json!("/")),
+        ]
+    }
+
+    #[test]
+    fn old_cluster_rules_report_their_codes() {
+        assert_codes(cases());
+    }
+}
