@@ -5,6 +5,8 @@ mod design;
 mod next_steps;
 mod places;
 mod questions;
+#[cfg(feature = "reports")]
+mod sized;
 mod starter;
 
 use crate::args::InitArgs;
@@ -13,6 +15,7 @@ use crate::exit::Exit;
 use crate::input;
 use crate::new_files::{NewFileError, write_new};
 use crate::terminal;
+use design::StarterFiles;
 use quorate_manifest::document::with_aliases;
 use quorate_manifest::manifest::schema_of_manifest;
 use quorate_manifest::text::plain;
@@ -35,6 +38,9 @@ pub(crate) fn run(args: &InitArgs) -> Exit {
     if !prints && file.exists() {
         return refuse(&NewFileError::Exists(file.to_owned()));
     }
+    if prints && args.is_sized() {
+        return refuse("specify a file instead of `-`: the workloads are written to a second file");
+    }
     let name = args.name.clone().unwrap_or_else(|| name_of(file));
     let cluster = match questions::cluster(args, name, &mut ask) {
         Ok(cluster) => cluster,
@@ -50,17 +56,34 @@ pub(crate) fn run(args: &InitArgs) -> Exit {
         terminal::print(&format!("{FOR_EDITORS}{text}"));
         return Exit::Fine;
     }
-    if let Err(error) = write(file, &text) {
+    let files = match args.is_sized() {
+        #[cfg(feature = "reports")]
+        true => match sized::files(cluster, args) {
+            Ok(files) => files,
+            Err(exit) => return exit,
+        },
+        #[cfg(not(feature = "reports"))]
+        true => return refuse("this build has no prices, so it cannot size a cluster"),
+        false => StarterFiles {
+            manifest: text,
+            workloads: None,
+            summary: next_steps::text(&cluster, file, args),
+            exit: Exit::Fine,
+        },
+    };
+    if let Err(error) = write(file, &files) {
         return refuse(&error);
     }
-    terminal::print(&next_steps::text(&cluster, file, args));
-    Exit::Fine
+    terminal::print(&files.summary);
+    files.exit
 }
 
 /// Writes the manifest, and beside it the schema that its first line names, unless that is there.
-fn write(file: &Path, text: &str) -> Result<(), NewFileError> {
+fn write(file: &Path, starter: &StarterFiles) -> Result<(), NewFileError> {
+    let text = &starter.manifest;
     let text = format!("# yaml-language-server: $schema=./{SCHEMA_FILE}\n{text}");
     let mut files = vec![(file.to_owned(), text)];
+    files.extend(starter.workloads.clone());
     let schema = file.with_file_name(SCHEMA_FILE);
     if !schema.exists() {
         files.push((

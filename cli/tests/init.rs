@@ -33,6 +33,31 @@ fn init_writes_a_manifest_that_check_accepts_and_overwrites_nothing() {
 }
 
 #[test]
+#[cfg(feature = "reports")]
+fn sized_cluster_passes_check_and_survives_a_provider() {
+    let folder = tempfile::tempdir().unwrap();
+    let dump = include_str!("../src/init/sized/kubeadm.yaml");
+    let dump = dump.replace("replicas: 1", "replicas: 3");
+    std::fs::write(folder.path().join("dump.yaml"), dump).unwrap();
+    for (line, code) in [
+        ("init --from none.yaml --provider aws", 1),
+        ("init --from dump.yaml --provider libvirt", 1),
+        (
+            "init --from dump.yaml --provider hetzner,aws,gcp --zone example.com",
+            0,
+        ),
+        ("check cluster.yaml", 0),
+        (
+            "chaos cluster.yaml --failure provider-hetzner --seed 1 --fail-on-unknown",
+            0,
+        ),
+    ] {
+        let output = quorate(folder.path(), &Vec::from_iter(line.split(' ')));
+        assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
+    }
+}
+
+#[test]
 fn init_writes_nothing_that_check_would_refuse() {
     let folder = tempfile::tempdir().unwrap();
     let args = ["init", "--provider", "hetzner", "--name", "Shop!"];

@@ -5,7 +5,7 @@ use quorate_impact::{LossKind, LostNodes};
 use quorate_manifest::units::Duration;
 use std::path::PathBuf;
 
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub(crate) struct ExistingArgs {
     /// Read objects from the cluster that kubectl would use, instead of a dump; changes nothing and
     /// reads no Secrets

@@ -1,7 +1,7 @@
 //! Arguments of `quorate init`.
 
 use super::DEFAULT_MANIFEST;
-use clap::{Args, ValueEnum};
+use clap::{ArgGroup, Args, ValueEnum};
 use quorate_manifest::units::Money;
 use std::path::PathBuf;
 
@@ -40,6 +40,12 @@ pub(crate) enum StarterSize {
 }
 
 #[derive(Debug, Args)]
+#[command(group(
+    ArgGroup::new("existing")
+        .args(["from", "kubeconfig", "context"])
+        .multiple(true)
+        .conflicts_with_all(["workers", "hosts"])
+))]
 pub(crate) struct InitArgs {
     /// The file to write, which must not exist yet; `-` writes to stdout
     #[arg(value_name = "FILE", default_value = DEFAULT_MANIFEST)]
@@ -101,4 +107,27 @@ pub(crate) struct InitArgs {
     /// GiB (large)
     #[arg(long, value_enum)]
     pub(crate) size: Option<StarterSize>,
+    /// Size the worker pools for the workloads in this kubectl dump; `--size` then applies only to
+    /// control plane nodes
+    #[arg(long, value_name = "DUMP", conflicts_with_all = ["kubeconfig", "context"])]
+    pub(crate) from: Vec<PathBuf>,
+    /// Size the worker pools for the cluster in this kubeconfig; changes nothing in it
+    #[arg(long, value_name = "FILE")]
+    pub(crate) kubeconfig: Option<PathBuf>,
+    /// Size the worker pools for the cluster of this context
+    #[arg(long, value_name = "NAME")]
+    pub(crate) context: Option<String>,
+    /// Size for the maximum replicas of each autoscaled workload [default: the current replicas]
+    #[arg(long, requires = "existing")]
+    pub(crate) max_replicas: bool,
+    /// Show every workload that needs attention, and every tie to the old cloud
+    #[arg(long, requires = "existing")]
+    pub(crate) full: bool,
+}
+
+impl InitArgs {
+    /// Whether the workloads of an existing cluster determine the worker pools.
+    pub(crate) fn is_sized(&self) -> bool {
+        !self.from.is_empty() || self.kubeconfig.is_some() || self.context.is_some()
+    }
 }

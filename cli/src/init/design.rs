@@ -3,10 +3,12 @@
 use super::answers::each_once;
 use super::places::StarterPlace;
 use crate::args::StarterSize;
+use crate::exit::Exit;
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::quorum::quorum;
 use quorate_manifest::units::Money;
 use quorate_pages::terminal::wrapped;
+use std::path::PathBuf;
 
 /// Monthly prices of the user's own machines, if the user states none. They are placeholders, not a vendor's prices.
 pub(super) const ASSUMED_HOST_PRICE: &str = "50 EUR";
@@ -34,6 +36,28 @@ pub(super) struct StarterCluster {
     pub(super) ssh_user: Option<String>,
     /// The endpoint of libvirt.
     pub(super) libvirt: String,
+    pub(super) sized: Option<SizedParts>,
+}
+
+/// What the workloads of an existing cluster change in a starter manifest.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct SizedParts {
+    pub(super) workloads_file: String,
+    /// The entries of `nodePools` for the worker nodes, once they are chosen.
+    pub(super) worker_pools: Option<String>,
+    /// The number of volume replicas, and the failure domain across which they are spread.
+    pub(super) storage: Option<(usize, &'static str)>,
+    /// Whether worker nodes have another CPU architecture than the control plane nodes.
+    pub(super) has_arm: bool,
+}
+
+/// What `quorate init` writes and prints.
+pub(super) struct StarterFiles {
+    pub(super) manifest: String,
+    /// The path and the content of the file that `workloadsFrom` names.
+    pub(super) workloads: Option<(PathBuf, String)>,
+    pub(super) summary: String,
+    pub(super) exit: Exit,
 }
 
 /// Existing hosts get etcd members where they are the only provider, or the third one that a quorum needs.
@@ -58,13 +82,15 @@ impl StarterCluster {
         self.places.iter().zip(counts).filter(|it| it.1 > 0)
     }
 
-    /// Whether it has witnesses enough.
+    /// Whether it has enough witnesses, and the single CPU architecture that the failover agents need.
     pub(super) fn has_failover(&self) -> bool {
         let machines = self.created_control_planes()
             + self.workers
             + self.load_balancers
             + self.hosts.len() as u32;
-        self.control_planes >= 3 && u64::from(machines) <= quorate_validate::MOST_FAILOVER_MACHINES
+        self.control_planes >= 3
+            && self.sized.as_ref().is_none_or(|it| !it.has_arm)
+            && u64::from(machines) <= quorate_validate::MOST_FAILOVER_MACHINES
     }
 
     /// The single machines whose loss it does not survive, each with what would help.

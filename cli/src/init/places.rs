@@ -19,18 +19,21 @@ pub(super) struct StarterPlace {
     pub(super) image: String,
 }
 
-impl StarterPlace {
-    /// The line with a type that is bought if the first one is not on sale; empty if that is rare.
-    pub(super) fn further_types(&self, size: StarterSize) -> String {
-        if !HETZNER_CHEAP.contains(&self.machine_type(size)) {
-            return String::new();
-        }
-        let further = HETZNER_REGULAR[size as usize];
-        format!(
-            "      machineTypes: [{further}]   # fallback if the type above is sold out, which is common; about four times the price\n"
-        )
-    }
+/// The line with a type that is bought if this one is not on sale; empty if that is rare.
+pub(super) fn further_types(machine_type: &str) -> String {
+    let mut pairs = HETZNER_CHEAP
+        .into_iter()
+        .zip(HETZNER_REGULAR)
+        .chain([("cx53", "cpx62")]);
+    let Some((_, further)) = pairs.find(|it| it.0 == machine_type) else {
+        return String::new();
+    };
+    format!(
+        "      machineTypes: [{further}]   # fallback if the type above is sold out, which is common; about four times the price\n"
+    )
+}
 
+impl StarterPlace {
     pub(super) fn machine_type(&self, size: StarterSize) -> &'static str {
         let types = match (self.kind, self.region.as_str()) {
             (ProviderKind::Hetzner, "ash" | "hil") => ["cpx21", "cpx31", "cpx41"],

@@ -33,6 +33,8 @@ pub(super) enum StarterError {
     UnusedNames,
     #[error("leave out `--host-price`: it applies only to existing hosts and libvirt machines")]
     UnusedPrice,
+    #[error("choose only cloud providers: sizing needs a price list of machine types")]
+    SizedWithoutPrices,
 }
 
 /// The cluster that the user wants.
@@ -71,8 +73,11 @@ pub(super) fn cluster(
         } else {
             2
         };
-        workers = number(args.workers, "Worker nodes", usual, 100, ask)?;
-        size = self::size(args.size, ask)?;
+        workers = usual;
+        if !args.is_sized() {
+            workers = number(args.workers, "Worker nodes", usual, 100, ask)?;
+            size = self::size(args.size, ask)?;
+        }
         zone = self::zone(args, &name, ask)?;
     }
     // Without a name, clients know one load balancer, and a second one would not help them.
@@ -95,6 +100,7 @@ pub(super) fn cluster(
             .to_owned(),
         ssh_user: args.ssh_user.clone(),
         libvirt: args.libvirt.as_deref().unwrap_or(LIBVIRT).to_owned(),
+        sized: None,
     })
 }
 
@@ -104,6 +110,10 @@ fn unused_flag(args: &InitArgs, providers: &[ProviderKind]) -> Option<StarterErr
     let no_cloud = providers == [ProviderKind::Static];
     let has_names = args.zone.is_some() || args.dns_provider.is_some();
     let all = [
+        (
+            args.is_sized() && providers.iter().any(|it| usual_at(*it).is_none()),
+            StarterError::SizedWithoutPrices,
+        ),
         (
             no_libvirt && args.image.is_some(),
             StarterError::UnusedImage,

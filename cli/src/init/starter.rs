@@ -1,7 +1,7 @@
 //! The text of a starter manifest: a small cluster that can be applied as it is.
 
 use super::design::{ASSUMED_HOST_PRICE, ASSUMED_LIBVIRT_PRICE, StarterCluster};
-use super::places::{StarterPlace, credentials};
+use super::places::{StarterPlace, credentials, further_types};
 use crate::args::StarterSize;
 use quorate_manifest::manifest::{ProviderKind, major_minor};
 use quorate_manifest::yaml::scalar_text;
@@ -18,9 +18,11 @@ impl StarterCluster {
         for line in self.promise() {
             let _ = writeln!(out, "# {line}");
         }
-        let metrics = match major_minor(&self.kubernetes) >= Some((1, METRICS_SERVER_MINOR)) {
-            true => "    metricsServer: {}   # for `kubectl top` and HorizontalPodAutoscalers\n",
-            false => "",
+        let addons = self.addons();
+        let (addresses, prefix) = if self.workers > 100 {
+            (4_094, 20)
+        } else {
+            (254, 24)
         };
         let _ = write!(
             out,
@@ -38,10 +40,9 @@ spec:
     # Pods communicate over the mesh, without an add-on.
     cni: {{ name: bridge }}
     networkPolicy: {{}}   # enforces NetworkPolicies; remove it if you choose `calico` or `cilium`
-    localStorage: {{}}    # the default StorageClass; each volume is on one node, without replicas
-{metrics}
-  # Addresses for 254 machines. You can enlarge this range later if its first address stays the same.
-  mesh: {{ cidr: 10.88.0.0/24 }}
+{addons}
+  # Addresses for {addresses} machines. You can enlarge this range later if its first address stays the same.
+  mesh: {{ cidr: 10.88.0.0/{prefix} }}
 
 ",
             scalar_text(&self.name),
@@ -77,6 +78,21 @@ spec:
             );
         }
         out
+    }
+
+    /// The built-in add-ons that not every cluster gets.
+    fn addons(&self) -> String {
+        let storage = match self.sized.as_ref().and_then(|it| it.storage) {
+            Some(_) => "",
+            None => {
+                "    localStorage: {}    # the default StorageClass; each volume is on one node, without replicas\n"
+            }
+        };
+        let metrics = match major_minor(&self.kubernetes) >= Some((1, METRICS_SERVER_MINOR)) {
+            true => "    metricsServer: {}   # for `kubectl top` and HorizontalPodAutoscalers\n",
+            false => "",
+        };
+        format!("{storage}{metrics}")
     }
 
     fn providers(&self, out: &mut String) {
@@ -123,7 +139,7 @@ spec:
     }
 
     /// The name of a pool: after its provider, or after its region if the provider has several.
-    fn pool_name(&self, role: &str, place: &StarterPlace) -> String {
+    pub(super) fn pool_name(&self, role: &str, place: &StarterPlace) -> String {
         let regions = || self.places.iter().filter(|it| it.kind == place.kind);
         let fits = |it: &StarterPlace| "workers-".len() + it.region.len() <= POOL_NAME_MAX;
         if regions().count() == 1 {
@@ -154,9 +170,15 @@ spec:
             ),
         ];
         for (pool, role, nodes, size) in roles {
+            let sized = self.sized.as_ref().and_then(|it| it.worker_pools.as_ref());
+            if let Some(pools) = sized.filter(|_| role == "worker") {
+                out.push_str(pools);
+                continue;
+            }
             for (place, count) in self.shares(nodes) {
                 let (name, provider) = (self.pool_name(pool, place), place.kind);
-                let (machine, further) = (place.machine_type(size), place.further_types(size));
+                let machine = place.machine_type(size);
+                let further = further_types(machine);
                 let [region, image] = [&place.region, &place.image].map(|text| scalar_text(text));
                 let _ = write!(
                     out,
@@ -269,6 +291,20 @@ spec:
     }
 
     fn workloads(&self, out: &mut String) {
+        if let Some(sized) = &self.sized {
+            if let Some((replicas, spread)) = sized.storage {
+                let _ = writeln!(
+                    out,
+                    "\n  storage: {{ engine: longhorn, replicas: {replicas}, spread: {spread} }}"
+                );
+            }
+            let _ = writeln!(
+                out,
+                "\n  # The workloads that the worker pools are sized for.\n  workloadsFrom: [{}]",
+                scalar_text(&sized.workloads_file)
+            );
+            return;
+        }
         out.push_str(
             "
   # An example workload for `quorate chaos` and `quorate report`. Replace it with your own.

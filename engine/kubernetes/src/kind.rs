@@ -62,7 +62,8 @@ impl Kind {
     pub const CUSTOM: &[Self] = Self::MODELED.split_at(Self::Rollout as usize).1;
 
     /// Knative also has a `Service`, and Longhorn a `Node`: so the group counts, too.
-    pub(crate) fn of(api_version: &str, kind: &str) -> Option<Self> {
+    #[must_use]
+    pub fn of(api_version: &str, kind: &str) -> Option<Self> {
         let group = match group(api_version) {
             "extensions" => "apps",
             other => other,

@@ -1,0 +1,104 @@
+//! Offers the regions of a starter cluster to the search, and writes the pools that it has found.
+
+use crate::init::answers::each_once;
+use crate::init::design::StarterCluster;
+use crate::init::places::{StarterPlace, further_types};
+use quorate_impact::NodeGroup;
+use quorate_manifest::manifest::{Domain, NodePool, ProviderKind, Role};
+use quorate_manifest::yaml::in_line;
+use quorate_planning::data::{Currency, PlanningData};
+use serde_json::json;
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+
+/// The fields of a pool that follow its name, in their order.
+const FIELDS: &str = "provider region machineType image count roles labels taints extendedResources systemDisk disks";
+
+/// Sorts the providers by price, because the first ones get the control plane nodes and the load balancers.
+pub(super) fn prefer_cheap_providers(cluster: &mut StarterCluster, data: &PlanningData) {
+    let (providers, size) = (
+        each_once(cluster.places.iter().map(|it| it.kind)).len(),
+        cluster.size,
+    );
+    cluster.places[..providers].sort_by_key(|place| {
+        let row = data
+            .machines
+            .find(place.kind, &place.region, place.machine_type(size));
+        row.map_or(u64::MAX, |it| {
+            (data.exchange(it.monthly, it.currency, Currency::Eur) * 100.0) as u64
+        })
+    });
+}
+
+/// Returns an empty worker pool for each region, grouped by failure domain.
+pub(super) fn domains(cluster: &StarterCluster, survive: Domain) -> Vec<Vec<NodePool>> {
+    let mut domains = BTreeMap::<String, Vec<NodePool>>::new();
+    for place in &cluster.places {
+        let domain = match survive {
+            Domain::Provider => place.kind.to_string(),
+            Domain::Region => place.region.clone(),
+            Domain::Zone | Domain::Node => String::new(),
+        };
+        domains.entry(domain).or_default().push(NodePool {
+            provider: place.kind.to_string(),
+            region: Some(place.region.clone()),
+            roles: vec![Role::Worker],
+            ..NodePool::default()
+        });
+    }
+    domains.into_values().collect()
+}
+
+/// Replaces the worker nodes of a cluster by these pools, and removes the regions that have no machines.
+pub(super) fn adopt(cluster: &mut StarterCluster, groups: &[NodeGroup], pools: &[Vec<NodePool>]) {
+    let is_in = |pool: &NodePool, place: &StarterPlace| pool.region.as_ref() == Some(&place.region);
+    let needed = cluster.control_planes.max(cluster.load_balancers) as usize;
+    let mut optional = cluster.places.split_off(needed.min(cluster.places.len()));
+    let dns = cluster.zone.as_ref().map(|it| it.1);
+    optional.retain(|place| {
+        dns == Some(place.kind) || pools.iter().flatten().any(|it| is_in(it, place))
+    });
+    cluster.places.extend(optional);
+    let mut text = String::new();
+    for (at, (group, pools)) in groups.iter().zip(pools).enumerate() {
+        let role = match at {
+            0 => "workers".to_owned(),
+            _ if group.has_gpus => format!("gpu{at}"),
+            _ => format!("pool{at}"),
+        };
+        for place in &cluster.places {
+            if let Some(pool) = pools.iter().find(|it| is_in(it, place)) {
+                let _ = writeln!(text, "    - name: {}", cluster.pool_name(&role, place));
+                write_fields(&mut text, pool, image(place, group));
+            }
+        }
+    }
+    cluster.workers = pools.iter().flatten().filter_map(|it| it.count).sum();
+    if let Some(sized) = &mut cluster.sized {
+        sized.worker_pools = Some(text);
+        sized.storage = sized
+            .storage
+            .map(|(_, spread)| (pools[0].len().clamp(2, 3), spread));
+    }
+}
+
+fn image(place: &StarterPlace, group: &NodeGroup) -> String {
+    match place.kind {
+        ProviderKind::Azure if group.is_arm => place.image.replace(":server:", ":server-arm64:"),
+        _ => place.image.replace("amd64", group.architecture()),
+    }
+}
+
+fn write_fields(text: &mut String, pool: &NodePool, image: String) {
+    let mut fields = json!(pool);
+    fields["image"] = image.into();
+    for name in FIELDS.split(' ') {
+        let value = in_line(&fields[name]);
+        if !matches!(value.as_str(), "null" | "[]" | "{}") {
+            let _ = writeln!(text, "      {name}: {value}");
+        }
+        if name == "machineType" {
+            text.push_str(&further_types(&value));
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! The kind of node that a workload needs, judged by its rules and by the nodes that run it now.
+
+use super::workload::MovingWorkload;
+use quorate_kubernetes::ties::is_tied_label;
+use quorate_kubernetes::{Node, Objects};
+use quorate_placement::{Labels, Operator, PodTemplate, Requirement, Taint, label};
+use std::collections::BTreeSet;
+
+/// The resource name of NVIDIA's GPUs.
+pub const GPU: &str = "nvidia.com/gpu";
+
+/// Nodes that are interchangeable for their workloads.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct NodeGroup {
+    /// Whether they have ARM processors.
+    pub is_arm: bool,
+    /// Whether they have GPUs.
+    pub has_gpus: bool,
+    /// The user's own labels that workloads select.
+    pub labels: Labels,
+    /// The user's own taints.
+    pub taints: Vec<Taint>,
+}
+
+impl NodeGroup {
+    /// The value of the label `kubernetes.io/arch`.
+    #[must_use]
+    pub fn architecture(&self) -> &'static str {
+        if self.is_arm { "arm64" } else { "amd64" }
+    }
+}
+
+pub(super) struct OldNodes<'a> {
+    objects: &'a Objects,
+    /// The keys of the user's own labels that any workload selects.
+    selected: BTreeSet<String>,
+    is_all_arm: bool,
+    /// Whether the new cluster needs both architectures.
+    is_mixed: bool,
+}
+
+fn is_arm(labels: &Labels) -> bool {
+    labels.get(label::ARCH).is_some_and(|it| it == "arm64")
+}
+
+/// Whether the key of a label or taint comes from the user, not from Kubernetes or a vendor.
+fn is_own(key: &str) -> bool {
+    let built_in = [
+        "kubernetes.io/",
+        "node.kubernetes.io/",
+        "quorate.dev/",
+        label::CONTROL_PLANE,
+        "node-role.kubernetes.io/worker",
+    ];
+    !is_tied_label(key) && !built_in.iter().any(|it| key.starts_with(it))
+}
+
+/// Labels that satisfy a pod's node selector and one term of its node affinity, taken from `node` if possible.
+fn wanted_labels(pod: &PodTemplate, node: Option<&Node>) -> Labels {
+    let node = node.map(|it| &it.placement);
+    let terms = || {
+        pod.node_affinity
+            .iter()
+            .flat_map(|it| &it.node_selector_terms)
+    };
+    let met = terms().find(|term| node.is_some_and(|it| term.matches(&it.name, &it.labels)));
+    let rules = met
+        .or(terms().next())
+        .into_iter()
+        .flat_map(|it| &it.match_expressions);
+    let rules = rules.filter(|it| !matches!(it.operator, Operator::NotIn | Operator::DoesNotExist));
+    let labels = rules.map(|Requirement { key, values, .. }| {
+        let value = node.and_then(|it| it.labels.get(key)).or(values.first());
+        (key.clone(), value.cloned().unwrap_or_default())
+    });
+    labels.chain(pod.node_selector.clone()).collect()
+}
+
+impl<'a> OldNodes<'a> {
+    pub(super) fn of(objects: &'a Objects, workloads: &[MovingWorkload<'_>]) -> Self {
+        let keys = workloads
+            .iter()
+            .flat_map(|it| wanted_labels(&it.written().template, None).into_keys());
+        let mut nodes = Self {
+            objects,
+            selected: keys.filter(|it| is_own(it)).collect(),
+            is_all_arm: !objects.nodes.is_empty()
+                && objects
+                    .nodes
+                    .values()
+                    .all(|it| is_arm(&it.placement.labels)),
+            is_mixed: false,
+        };
+        let mut placed = workloads.iter().filter(|it| it.new_kind() != "DaemonSet");
+        nodes.is_mixed = placed.any(|it| nodes.group_of(it).is_arm != nodes.is_all_arm);
+        nodes
+    }
+
+    pub(super) fn general(&self) -> NodeGroup {
+        NodeGroup {
+            is_arm: self.is_all_arm,
+            ..NodeGroup::default()
+        }
+    }
+
+    /// A dump does not show which architectures an image supports, so a workload keeps one that it runs on.
+    pub(super) fn needs_architecture(&self, workload: &MovingWorkload<'_>) -> bool {
+        self.is_mixed
+            && !wanted_labels(&workload.written().template, None).contains_key(label::ARCH)
+    }
+
+    pub(super) fn group_of(&self, workload: &MovingWorkload<'_>) -> NodeGroup {
+        let nodes = workload
+            .pods
+            .iter()
+            .filter_map(|(_, pod)| self.objects.nodes.get(pod.node.as_ref()?));
+        let node = nodes.min_by_key(|it| is_arm(&it.placement.labels));
+        let pod = &workload.written().template;
+        let wanted = wanted_labels(pod, node);
+        let is_selective = wanted.keys().any(|it| is_own(it));
+        let mut labels = node
+            .map(|it| it.placement.labels.clone())
+            .unwrap_or_default();
+        labels.extend(wanted.clone());
+        let mut group = NodeGroup {
+            is_arm: is_arm(&labels) || (self.is_all_arm && !labels.contains_key(label::ARCH)),
+            has_gpus: workload.spec.template.requests.get(GPU) > 0,
+            ..NodeGroup::default()
+        };
+        if is_selective {
+            labels.retain(|key, _| {
+                is_own(key) && (self.selected.contains(key) || wanted.contains_key(key))
+            });
+            group.labels = labels;
+        }
+        // The pods of the storage system tolerate no taints, so volumes cannot be mounted on tainted nodes.
+        if (is_selective || group.has_gpus) && !workload.has_claims() {
+            let taints = node.into_iter().flat_map(|it| &it.placement.taints);
+            group.taints = taints
+                .filter(|it| is_own(&it.key) && it.is_tolerated(&pod.tolerations))
+                .cloned()
+                .collect();
+        }
+        group
+    }
+}

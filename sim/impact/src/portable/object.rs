@@ -1,0 +1,210 @@
+//! Writes a workload as a controller that depends neither on the old nodes nor on their storage.
+
+use super::workload::{DumpItems, MovingWorkload, requests};
+use quorate_kubernetes::ties::is_tied_label;
+use quorate_kubernetes::{Claim, Objects};
+use quorate_placement::label;
+use serde_json::{Value, json};
+
+const REQUIRED: &str = "requiredDuringSchedulingIgnoredDuringExecution";
+
+pub(super) fn remove(object: &mut Value, fields: &[&str]) {
+    if let Some(object) = object.as_object_mut() {
+        object.retain(|key, _| !fields.contains(&key.as_str()));
+    }
+}
+
+/// Filters the list in a field, if there is one.
+pub(super) fn retain(object: &mut Value, field: &str, keeps: impl FnMut(&Value) -> bool) {
+    if let Some(Value::Array(items)) = object.get_mut(field) {
+        items.retain(keeps);
+    }
+}
+
+pub(super) fn metadata(workload: &MovingWorkload<'_>, name: &str) -> Value {
+    let mut metadata = json!({"name": name, "namespace": workload.name.namespace});
+    if let Some(controller) = workload.controller.filter(|it| !it.annotations.is_empty()) {
+        metadata["annotations"] = json!(controller.annotations);
+    }
+    if workload.is_task() {
+        metadata["annotations"]["quorate.dev/ephemeral"] = "true".into();
+    }
+    metadata
+}
+
+pub(super) fn workload_spec(
+    objects: &Objects,
+    items: &DumpItems<'_>,
+    workload: &MovingWorkload<'_>,
+) -> Value {
+    let kind = workload
+        .kind
+        .as_ref()
+        .filter(|_| workload.controller.is_some());
+    let own = &items.get(
+        &kind.map(ToString::to_string).unwrap_or_default(),
+        &workload.name,
+    )["spec"];
+    let template = match workload.controller.and_then(|it| it.workload_ref.as_ref()) {
+        Some(it) => {
+            &items.get(&it.kind.to_string(), &workload.name.sibling(&it.name))["spec"]["template"]
+        }
+        None => own
+            .pointer("/jobTemplate/spec/template")
+            .unwrap_or(&own["template"]),
+    };
+    let running = workload
+        .pods
+        .first()
+        .map(|(name, _)| &items.get("Pod", name)["spec"]);
+    let mut pod = pod_spec(workload, &template["spec"], running);
+    let mut labels = workload.written().template.labels.clone();
+    for (_, other) in workload
+        .pods
+        .iter()
+        .filter(|_| workload.controller.is_none())
+    {
+        labels.retain(|key, value| other.spec.template.labels.get(key) == Some(&*value));
+    }
+    if labels.is_empty() {
+        labels.insert(
+            "quorate.dev/workload".to_owned(),
+            workload.name.name.clone(),
+        );
+    }
+    let mut spec = json!({"replicas": workload.replicas, "selector": {"matchLabels": labels}});
+    for field in [
+        "selector",
+        "minReadySeconds",
+        "strategy",
+        "ordinals",
+        "podManagementPolicy",
+    ] {
+        if let Some(value) = own.get(field) {
+            spec[field] = value.clone();
+        }
+    }
+    let claims = claim_templates(objects, workload);
+    retain(&mut pod, "volumes", |volume| {
+        let claim = volume["persistentVolumeClaim"]["claimName"].as_str();
+        claim.is_none_or(|name| {
+            !workload.is_task() && claims.iter().all(|it| it["metadata"]["name"] != name)
+        })
+    });
+    if !claims.is_empty() {
+        spec["volumeClaimTemplates"] = claims.into();
+    }
+    if workload.new_kind() == "DaemonSet" {
+        remove(&mut spec, &["replicas"]);
+    }
+    spec["template"] = json!({"metadata": {"labels": labels}, "spec": pod});
+    if !workload.written().annotations.is_empty() {
+        spec["template"]["metadata"]["annotations"] = json!(workload.written().annotations);
+    }
+    spec
+}
+
+/// Only a running pod shows what admission adds to the template, such as sidecar containers.
+fn pod_spec(workload: &MovingWorkload<'_>, template: &Value, running: Option<&Value>) -> Value {
+    let mut pod = template.clone();
+    match running {
+        Some(running) if template.is_null() => {
+            pod = running.clone();
+            retain(&mut pod, "tolerations", |it| {
+                it["tolerationSeconds"] != 300
+                    || (it["key"] != label::NOT_READY && it["key"] != label::UNREACHABLE)
+            });
+        }
+        Some(running) if requests(workload.spec) >= requests(workload.written()) => {
+            for field in [
+                "containers",
+                "initContainers",
+                "resources",
+                "overhead",
+                "priority",
+            ] {
+                if let Some(value) = running.get(field) {
+                    pod[field] = value.clone();
+                }
+            }
+        }
+        _ => {}
+    }
+    remove(&mut pod, &["nodeName", "restartPolicy"]);
+    untie(&mut pod);
+    pod
+}
+
+/// Keeps only the tolerations for node conditions. Returns whether there were others.
+pub(super) fn remove_tolerations(pod: &mut Value) -> bool {
+    let before = pod["tolerations"].clone();
+    retain(pod, "tolerations", |it| {
+        it["key"]
+            .as_str()
+            .is_some_and(|key| key.starts_with("node.kubernetes.io/"))
+    });
+    pod["tolerations"] != before
+}
+
+/// Removes the rules that only the old cluster's nodes can satisfy.
+fn untie(pod: &mut Value) {
+    if let Some(Value::Object(selector)) = pod.get_mut("nodeSelector") {
+        selector.retain(|key, _| !is_tied_label(key));
+    }
+    retain(pod, "topologySpreadConstraints", |it| {
+        let key = it["topologyKey"].as_str().unwrap_or_default();
+        [label::HOSTNAME, label::ZONE, label::REGION].contains(&key) || !is_tied_label(key)
+    });
+    let Some(affinity) = pod.pointer_mut("/affinity/nodeAffinity") else {
+        return;
+    };
+    let terms = affinity.pointer_mut(&format!("/{REQUIRED}/nodeSelectorTerms"));
+    let mut allows_any_node = false;
+    for term in terms.and_then(Value::as_array_mut).into_iter().flatten() {
+        remove(term, &["matchFields"]);
+        retain(term, "matchExpressions", |it| {
+            !it["key"].as_str().is_some_and(is_tied_label)
+        });
+        allows_any_node |= term["matchExpressions"][0].is_null();
+    }
+    if allows_any_node {
+        remove(affinity, &[REQUIRED]);
+    }
+}
+
+/// The volumes that each pod of a StatefulSet has for itself, in the default StorageClass.
+fn claim_templates(objects: &Objects, workload: &MovingWorkload<'_>) -> Vec<Value> {
+    let size = |name: &str| {
+        objects
+            .claims
+            .get(&workload.name.sibling(name))
+            .map_or(0, Claim::size)
+    };
+    let template = |name: &str, bytes: u64| {
+        let storage = format!("{}Mi", bytes.div_ceil(1 << 20));
+        json!({"metadata": {"name": name}, "spec": {"resources": {"requests": {"storage": storage}}}})
+    };
+    let mut templates = Vec::new();
+    if let Some(controller) = workload.controller {
+        for (name, claim) in &controller.claim_templates {
+            // The expansion of a volume does not change its template.
+            let sizes = workload
+                .pods
+                .iter()
+                .map(|(pod, _)| size(&format!("{name}-{}", pod.name)));
+            templates.push(template(name, sizes.fold(claim.size(), u64::max)));
+        }
+    } else if workload.new_kind() == "StatefulSet" {
+        for name in &workload.spec.claims {
+            if workload
+                .pods
+                .iter()
+                .skip(1)
+                .all(|(_, pod)| !pod.spec.claims.contains(name))
+            {
+                templates.push(template(name, size(name)));
+            }
+        }
+    }
+    templates
+}

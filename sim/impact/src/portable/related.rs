@@ -1,0 +1,115 @@
+//! The objects that move together with the workloads: Services, budgets, claims, policies and webhooks.
+
+use super::object::{remove, retain};
+use super::system::is_system_name;
+use super::workload::{DumpItems, MovingWorkload, name_in};
+use quorate_kubernetes::{Name, Objects, ServiceType};
+use quorate_placement::LabelSelector;
+use serde_json::Value;
+use std::collections::BTreeSet;
+
+fn selects(
+    name: &Name,
+    selector: Option<&LabelSelector>,
+    workloads: &[MovingWorkload<'_>],
+) -> bool {
+    selector.is_some_and(|selector| workloads.iter().any(|it| it.is_selected(name, selector)))
+}
+
+pub(super) fn related_objects(
+    objects: &Objects,
+    items: &DumpItems<'_>,
+    moving: &[MovingWorkload<'_>],
+    staying: &[MovingWorkload<'_>],
+) -> Vec<Value> {
+    let stays = |service: &Name| {
+        let selector = objects
+            .services
+            .get(service)
+            .and_then(|it| it.selector.as_ref());
+        !selects(service, selector, moving)
+            && (is_system_name(service) || selects(service, selector, staying))
+    };
+    let mut related = Vec::new();
+    for ((kind, name), item) in &items.0 {
+        let mut neighbors = moving
+            .iter()
+            .filter(|it| it.name.namespace == name.namespace);
+        let moves = match kind.as_str() {
+            "Namespace"
+            | "PriorityClass"
+            | "MutatingWebhookConfiguration"
+            | "ValidatingWebhookConfiguration" => true,
+            "LimitRange" | "ResourceQuota" => neighbors.next().is_some(),
+            "PersistentVolumeClaim" => neighbors.any(|it| it.written().claims.contains(&name.name)),
+            "Service" => !stays(name),
+            "PodDisruptionBudget" => selects(
+                name,
+                objects
+                    .budgets
+                    .get(name)
+                    .and_then(|it| it.selector.as_ref()),
+                moving,
+            ),
+            _ => false,
+        };
+        if !moves {
+            continue;
+        }
+        let mut item = Value::clone(item);
+        remove(&mut item, &["status"]);
+        remove(
+            &mut item["metadata"],
+            &["uid", "resourceVersion", "creationTimestamp"],
+        );
+        if kind == "PersistentVolumeClaim" {
+            remove(
+                &mut item["spec"],
+                &["storageClassName", "volumeName", "selector"],
+            );
+        }
+        retain(&mut item, "webhooks", |it| {
+            !stays(&name_in(&it["clientConfig"]["service"]))
+        });
+        related.push(item);
+    }
+    related
+}
+
+/// The Services and claims for which the new cluster has nothing yet.
+pub(super) fn remarks<'a>(
+    objects: &'a Objects,
+    moving: &[MovingWorkload<'_>],
+) -> Vec<(&'static str, &'a Name)> {
+    let mut mounted = BTreeSet::new();
+    for workload in moving.iter().filter(|it| it.has_claims()) {
+        let specs = workload
+            .pods
+            .iter()
+            .map(|(_, pod)| &*pod.spec)
+            .chain([workload.written()]);
+        mounted.extend(
+            specs
+                .flat_map(|it| &it.claims)
+                .map(|it| workload.name.sibling(it)),
+        );
+    }
+    let unused = objects.claims.keys().filter(|it| !mounted.contains(*it));
+    let exposed = objects.services.iter().filter(|(name, it)| {
+        matches!(it.kind, ServiceType::NodePort | ServiceType::LoadBalancer)
+            && selects(name, it.selector.as_ref(), moving)
+    });
+    let unused = unused.map(|name| {
+        (
+            "Claims that are not counted, because no lasting pod mounts them",
+            name,
+        )
+    });
+    let exposed = exposed.map(|(name, _)| {
+        (
+            "Services that need a listener if they are to be public",
+            name,
+        )
+    });
+    unused.chain(exposed).collect()
+}

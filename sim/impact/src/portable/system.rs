@@ -1,0 +1,35 @@
+//! Recognizes the components of the old platform. Anything that is not recognized moves.
+
+use super::workload::MovingWorkload;
+use quorate_kubernetes::{Name, OwnerKind};
+
+/// Namespaces that contain only such components.
+const NAMESPACES: &str = "amazon-cloudwatch amazon-guardduty calico-apiserver calico-system gke-gmp-system gmp-system \
+    karpenter kube-flannel local-path-storage longhorn-system tigera-operator";
+
+/// How their names begin in `kube-system`.
+const PREFIXES: &str = "ama- anetd aws- azure- calico- canal cilium cloud-controller-manager cloud-node-manager \
+    cluster-autoscaler coredns csi-azure csi-do- do-node-agent ebs-csi- efs-csi- eks- event-exporter-gke fluentbit-gke \
+    gke- hcloud- hubble- ip-masq-agent karpenter kindnet konnectivity- kube-dns kube-flannel kube-proxy \
+    l7-default-backend local-path-provisioner metrics-server node-local-dns pdcsi- svclb- weave-net";
+
+/// The labels of the add-ons that GKE and AKS manage.
+const MANAGED: [&str; 2] = [
+    "addonmanager.kubernetes.io/mode",
+    "kubernetes.azure.com/managedby",
+];
+
+pub(super) fn is_system_name(Name { namespace, name }: &Name) -> bool {
+    NAMESPACES.split(' ').any(|it| it == namespace)
+        || namespace.starts_with("gke-managed-")
+        || (namespace == "kube-system" && PREFIXES.split(' ').any(|it| name.starts_with(it)))
+}
+
+pub(super) fn is_system_workload(workload: &MovingWorkload<'_>) -> bool {
+    let is_managed = workload
+        .controller
+        .is_some_and(|it| MANAGED.iter().any(|key| it.labels.contains_key(*key)));
+    is_system_name(&workload.name)
+        || (workload.name.namespace == "kube-system"
+            && (is_managed || workload.kind == Some(OwnerKind::Node)))
+}

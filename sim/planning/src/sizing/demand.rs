@@ -1,0 +1,104 @@
+//! What the workloads of a node group request together.
+
+use quorate_manifest::manifest::{Manifest, Workload};
+use quorate_model::scheduling::pod_template;
+use quorate_placement::{ResourceList, label};
+use std::collections::BTreeMap;
+
+/// The share of a disk that volumes may fill. Longhorn reserves the rest by default.
+const DISK_FILL: f64 = 0.7;
+
+/// An amount of a resource.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Requested {
+    pub(super) total: f64,
+    /// The largest request of a single pod.
+    pub(super) largest: f64,
+}
+
+impl Requested {
+    fn add(&mut self, amount: u64, pods: u32) {
+        self.total += amount as f64 * f64::from(pods);
+        self.largest = self.largest.max(amount as f64);
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct GroupDemand {
+    /// The resources that any pod requests, by name.
+    pub(super) resources: BTreeMap<String, Requested>,
+    /// The most pods of one workload that cannot share a node.
+    pub(super) nodes: u32,
+    /// The sizes of the volumes, in bytes.
+    pub(super) volumes: Requested,
+    /// Whether a workload depends on the spread of its pods: see [`has_bound_replicas`].
+    pub(super) needs_spread: bool,
+}
+
+/// Whether a workload has several pods, which stay on their nodes when these are lost.
+pub(super) fn has_bound_replicas(workload: &Workload) -> bool {
+    workload.replicas > 1 && workload.is_object("StatefulSet")
+}
+
+impl GroupDemand {
+    /// The demand of nodes that run `workloads` and keep the volumes of `stored`.
+    pub(super) fn of(manifest: &Manifest, workloads: &[&Workload], stored: &[&Workload]) -> Self {
+        let mut demand = Self {
+            nodes: 1,
+            ..Self::default()
+        };
+        for workload in workloads {
+            demand.needs_spread |= has_bound_replicas(workload);
+            let pod = pod_template(manifest, workload);
+            let avoids_itself = pod.pod_anti_affinity.required.iter().any(|term| {
+                term.topology_key == label::HOSTNAME
+                    && term.selector.iter().any(|it| it.matches(&pod.labels))
+            });
+            if avoids_itself || !pod.host_ports.is_empty() {
+                demand.nodes = demand.nodes.max(workload.replicas);
+            }
+            let requests = pod.requests.with(ResourceList::PODS, 1).0;
+            for (name, amount) in requests.into_iter().filter(|it| it.1 > 0) {
+                demand
+                    .resources
+                    .entry(name)
+                    .or_default()
+                    .add(amount, workload.replicas);
+            }
+        }
+        for workload in stored {
+            demand
+                .volumes
+                .add(workload.data.map_or(0, |it| it.size.0), workload.replicas);
+        }
+        demand
+    }
+
+    pub(super) fn get(&self, resource: &str) -> Requested {
+        self.resources.get(resource).copied().unwrap_or_default()
+    }
+
+    /// Whether an empty node with this room can run any one of the pods.
+    pub(super) fn fits_on(&self, room: &ResourceList) -> bool {
+        self.resources
+            .iter()
+            .all(|(name, it)| it.largest <= room.get(name) as f64)
+    }
+
+    /// Estimates the nodes for a share of the pods, if `waste` times the largest request stays unused on all nodes but one.
+    pub(super) fn nodes_for(&self, room: &ResourceList, share: f64, waste: f64) -> u32 {
+        let each = self.resources.iter().map(|(name, it)| {
+            let room = room.get(name) as f64;
+            let usable = (room - waste * it.largest).max(room / 2.0);
+            (1.0 + (it.total * share - room) / usable).ceil() as u32
+        });
+        each.fold(1, u32::max)
+    }
+
+    /// The disk size with which so many nodes can keep one replica of every volume, in any order of creation.
+    pub(super) fn disk_gib(&self, nodes: u32) -> f64 {
+        let Requested { total, largest } = self.volumes;
+        let bytes = (total - largest) / f64::from(nodes.max(1)) + largest;
+        (bytes / DISK_FILL / f64::from(1u32 << 30)).ceil()
+    }
+}

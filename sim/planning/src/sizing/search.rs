@@ -1,0 +1,228 @@
+//! Proposes pools for one node group, and keeps the cheapest ones that the scheduler accepts.
+//!
+//! If machines could be divided, the optimum would give each of the `n` cheapest failure domains room for
+//! `1 / (n - 1)` of the pods. The search starts there for each `n`, adds margins until the pods fit, and
+//! then makes one pool after the other cheaper.
+
+use super::demand::GroupDemand;
+use super::offers::MachineOffer;
+use super::trial::{PoolChoice, PoolTrial};
+use quorate_manifest::manifest::{Disk, NodePool};
+use quorate_manifest::units::Bytes;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Growing margins: the waste on each node (see [`GroupDemand::nodes_for`]), a factor, and an addition to the fewest nodes.
+const MARGINS: [(f64, f64, u32); 9] = [
+    (0.0, 1.0, 0),
+    (0.5, 1.0, 0),
+    (1.0, 1.0, 0),
+    (1.0, 1.05, 0),
+    (1.0, 1.15, 1),
+    (1.0, 1.3, 2),
+    (1.0, 1.6, 2),
+    (1.0, 2.2, 3),
+    (1.0, 4.0, 6),
+];
+/// Larger machines are preferred to a pool above this size, because private networks and the failover agents have limits.
+const LARGE_POOL: u32 = 70;
+/// The number of pods times the number of trials that may be spent on making pools cheaper.
+const TRIAL_PODS: usize = 60_000;
+/// The number of failure domains that keep a replica of each volume or StatefulSet.
+const STORING_DOMAINS: usize = 3;
+
+pub(super) struct PoolSearch<'a> {
+    trial: PoolTrial<'a>,
+    demand: GroupDemand,
+    /// The offers of each failure domain that has any.
+    domains: Vec<Vec<MachineOffer>>,
+}
+
+/// Identifies pools that have been tried.
+fn key(pools: &[PoolChoice<'_>]) -> Vec<(Option<String>, Option<String>, u32)> {
+    pools
+        .iter()
+        .map(|it| {
+            (
+                it.offer.pool.region.clone(),
+                it.offer.pool.machine_type.clone(),
+                it.count,
+            )
+        })
+        .collect()
+}
+
+impl<'a> PoolSearch<'a> {
+    pub(super) fn new(
+        trial: PoolTrial<'a>,
+        demand: GroupDemand,
+        offers: Vec<MachineOffer>,
+    ) -> Self {
+        let mut domains = BTreeMap::<usize, Vec<MachineOffer>>::new();
+        for offer in offers {
+            domains.entry(offer.domain).or_default().push(offer);
+        }
+        Self {
+            trial,
+            demand,
+            domains: domains.into_values().collect(),
+        }
+    }
+
+    /// Returns a pool for each failure domain. If no margin is enough, these are the pools for the requests alone.
+    pub(super) fn cheapest(&self) -> Vec<PoolChoice<'_>> {
+        let (all, mut tried) = (self.domains.len(), BTreeSet::new());
+        let mut best: Option<Vec<PoolChoice<'_>>> = None;
+        // A majority of replicas survives a loss only in three failure domains.
+        let fewest = if self.demand.needs_spread { 3 } else { 2 };
+        for used in (all.clamp(1, fewest)..=all).rev() {
+            let limit = best.as_ref().map_or(f64::INFINITY, |it| self.total(it));
+            let mut proposals = MARGINS
+                .into_iter()
+                .map(|margin| self.proposal(used, margin));
+            best = proposals
+                .find(|it| self.total(it) < limit && tried.insert(key(it)) && self.fits(it))
+                .or(best);
+        }
+        let Some(mut best) = best else {
+            return self.proposal(all, MARGINS[2]);
+        };
+        for _ in 0..(TRIAL_PODS / self.trial.pods.len().max(1)).clamp(4, 200) {
+            let Some(next) = self
+                .cheaper(&best)
+                .into_iter()
+                .find(|it| tried.insert(key(it)))
+            else {
+                break;
+            };
+            if self.fits(&next) {
+                best = next;
+            }
+        }
+        best
+    }
+
+    pub(super) fn node_pools(&self, pools: &[PoolChoice<'_>]) -> Vec<NodePool> {
+        let used = pools.iter().filter(|it| it.count > 0).map(|it| {
+            let (kind, size) = (it.offer.kind, Bytes((self.disk_gib(it.count) as u64) << 30));
+            let disk = Disk {
+                size: Bytes(kind.disk_gib(size) << 30),
+            };
+            NodePool {
+                count: Some(it.count),
+                disks: Vec::from_iter((size.0 > 0 && kind.adds_disks()).then_some(disk)),
+                ..it.offer.pool.clone()
+            }
+        });
+        used.collect()
+    }
+
+    /// Pools in a single failure domain can only survive the loss of a node.
+    fn is_by_node(&self) -> bool {
+        self.domains.len() == 1
+    }
+
+    fn fits(&self, pools: &[PoolChoice<'_>]) -> bool {
+        self.trial
+            .short_workloads(pools, self.is_by_node())
+            .is_empty()
+    }
+
+    /// A single pool keeps two replicas of each volume.
+    fn disk_gib(&self, count: u32) -> f64 {
+        self.demand
+            .disk_gib(if self.is_by_node() { count / 2 } else { count })
+    }
+
+    fn price(&self, pool: &PoolChoice<'_>) -> f64 {
+        f64::from(pool.count)
+            * (pool.offer.price + pool.offer.gib_price * self.disk_gib(pool.count))
+    }
+
+    fn total(&self, pools: &[PoolChoice<'_>]) -> f64 {
+        pools.iter().map(|it| self.price(it)).sum()
+    }
+
+    fn storing_domains(&self) -> usize {
+        if self.demand.volumes.total > 0.0 || self.demand.needs_spread {
+            STORING_DOMAINS.min(self.domains.len())
+        } else {
+            0
+        }
+    }
+
+    fn cheapest_pool<'b>(
+        &self,
+        offers: &'b [MachineOffer],
+        count: impl Fn(&MachineOffer) -> u32,
+    ) -> PoolChoice<'b> {
+        let pools = offers.iter().map(|offer| PoolChoice {
+            offer,
+            count: count(offer),
+        });
+        let best =
+            pools.min_by_key(|it| (it.count.max(LARGE_POOL), (self.price(it) * 100.0) as u64));
+        best.expect("each failure domain has an offer")
+    }
+
+    /// Divides the pods among the `used` cheapest failure domains.
+    fn proposal(&self, used: usize, (waste, factor, more): (f64, f64, u32)) -> Vec<PoolChoice<'_>> {
+        let left = used.saturating_sub(1).max(1) as u32;
+        let fewest = self.demand.nodes.div_ceil(left) + more;
+        let count = |offer: &MachineOffer| {
+            let nodes = self
+                .demand
+                .nodes_for(&offer.room, factor / f64::from(left), waste);
+            nodes.max(fewest) + u32::from(self.is_by_node())
+        };
+        let mut pools = Vec::from_iter(self.domains.iter().map(|it| self.cheapest_pool(it, count)));
+        let mut order = Vec::from_iter(0..pools.len());
+        order.sort_by(|a, b| self.price(&pools[*a]).total_cmp(&self.price(&pools[*b])));
+        for (rank, at) in order.into_iter().enumerate().skip(used) {
+            pools[at] = self.cheapest_pool(&self.domains[at], |_| {
+                u32::from(rank < self.storing_domains())
+            });
+        }
+        pools
+    }
+
+    /// Returns the ways to make one pool cheaper by the smallest step for a type, with the largest saving first.
+    fn cheaper<'b>(&'b self, pools: &[PoolChoice<'b>]) -> Vec<Vec<PoolChoice<'b>>> {
+        let mut found = Vec::new();
+        for (at, (pool, offers)) in pools.iter().zip(&self.domains).enumerate() {
+            let limit = self.price(pool);
+            for offer in offers {
+                let most = ((limit / offer.price) as u32).min(pool.count.max(LARGE_POOL));
+                let mut smaller = (0..=most).rev().map(|count| PoolChoice { offer, count });
+                if let Some(choice) = smaller.find(|it| self.price(it) < limit) {
+                    let mut next = pools.to_vec();
+                    next[at] = choice;
+                    found.push(next);
+                }
+            }
+        }
+        found.retain(|it| self.may_fit(it));
+        found.sort_by(|a, b| self.total(a).total_cmp(&self.total(b)));
+        found
+    }
+
+    /// Whether the sums of the resources are enough after each loss. That rules out most pools without a trial.
+    fn may_fit(&self, pools: &[PoolChoice<'_>]) -> bool {
+        let left = |of_node: &dyn Fn(&MachineOffer) -> f64| {
+            let all: f64 = pools
+                .iter()
+                .map(|it| f64::from(it.count) * of_node(it.offer))
+                .sum();
+            let lost = pools.iter().map(|it| {
+                f64::from(if self.is_by_node() { 1 } else { it.count }) * of_node(it.offer)
+            });
+            all - lost.fold(0.0, f64::max)
+        };
+        pools.iter().filter(|it| it.count > 0).count() >= self.storing_domains()
+            && left(&|_| 1.0) >= f64::from(self.demand.nodes)
+            && self
+                .demand
+                .resources
+                .iter()
+                .all(|(name, it)| left(&|offer| offer.room.get(name) as f64) >= it.total)
+    }
+}
