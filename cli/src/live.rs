@@ -17,6 +17,8 @@ mod inventory;
 mod measure;
 mod mesh;
 #[cfg(feature = "reports")]
+mod migration;
+#[cfg(feature = "reports")]
 pub(crate) mod prices;
 mod private_file;
 mod providers;

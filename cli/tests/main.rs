@@ -12,6 +12,7 @@ mod killed_applies;
 mod live;
 mod logins;
 mod memory_bucket;
+mod migration;
 mod names;
 mod objects;
 mod program;

@@ -5,6 +5,8 @@ use super::{
     ForgetArgs, KubeconfigArgs, MeasureCommand, MeshCommand, ObjectsArgs, ProvidersArgs,
     RecoverArgs, RunArgs, SimCommand, SshArgs, StateCommand, StatusArgs,
 };
+#[cfg(feature = "reports")]
+use super::{ShiftArgs, SwitchoverArgs, TrafficStatusArgs};
 use crate::exit::{APPLY_CODES, DRILL_CODES, STATUS_CODES};
 use clap::{Args, Subcommand};
 use std::net::SocketAddr;
@@ -22,7 +24,7 @@ pub(crate) enum LiveCommand {
     /// Take over from `run` while no other command holds the state lock; `spec.standbys` installs
     /// this on machines
     Standby(StandbyArgs),
-    /// Move user traffic away from a degraded provider, or move it back
+    /// Move user traffic away from a degraded provider, or migrate from another cluster
     #[cfg(feature = "reports")]
     #[command(subcommand)]
     Traffic(TrafficCommand),
@@ -122,6 +124,15 @@ pub(crate) enum TrafficCommand {
     /// Remove `avoid` from a provider in the manifest, and apply the change
     #[command(after_help = APPLY_CODES)]
     Restore(TrafficArgs),
+    /// Move a share of the traffic from the old cluster to this one, data first
+    #[command(after_help = APPLY_CODES)]
+    Shift(ShiftArgs),
+    /// Make the data sets writable in the old or the new cluster, without moving traffic
+    #[command(after_help = APPLY_CODES)]
+    Switchover(SwitchoverArgs),
+    /// Show the share, the open connections and the writable side of each data set
+    #[command(after_help = "Exit codes: 0 no problems, 1 cannot start, 2 there are problems")]
+    Status(TrafficStatusArgs),
 }
 
 #[cfg(feature = "reports")]

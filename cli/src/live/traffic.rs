@@ -3,6 +3,7 @@
 //! news ahead of it.
 
 use super::apply::{apply_plainly, ask};
+use super::migration;
 use crate::advised_file::overlay::edited_over;
 use crate::args::{TrafficArgs, TrafficCommand};
 use crate::exit::Exit;
@@ -39,6 +40,9 @@ pub(crate) fn run(command: &TrafficCommand) -> Exit {
     let (args, avoid) = match command {
         TrafficCommand::Avoid(args) => (args, true),
         TrafficCommand::Restore(args) => (args, false),
+        TrafficCommand::Shift(args) => return migration::shift(args),
+        TrafficCommand::Switchover(args) => return migration::switchover(args),
+        TrafficCommand::Status(args) => return migration::status(args),
     };
     let file = args.wanted.file.display();
     if let Err(why) = rewrite(args, avoid) {

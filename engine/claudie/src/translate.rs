@@ -90,6 +90,7 @@ pub(super) fn translate(
         volumes: Default::default(),
         failover: None,
         standbys: None,
+        migration: None,
         repair: Default::default(),
     };
     let manifest = Manifest {

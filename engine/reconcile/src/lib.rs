@@ -6,6 +6,7 @@ pub mod data_guard;
 pub mod engine;
 pub mod exec;
 pub mod journal;
+pub mod migration;
 pub mod plan;
 pub mod quorum;
 pub mod seam;

@@ -1,6 +1,7 @@
 //! Plays scenarios in the simulated world: runs and their outcomes, the standard suite, searches, and their results.
 
 pub mod outcome;
+pub mod rehearsal;
 pub mod results;
 pub mod run;
 pub mod scenario;

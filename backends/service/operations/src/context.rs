@@ -32,6 +32,19 @@ impl ClusterContext {
         state::open_state(&self.place, self.name(), command, self.messages)
     }
 
+    /// Opens the state for reading, and fails if the cluster has none.
+    pub(crate) fn existing_state(&self) -> Result<StateStore, OperationError> {
+        let (name, place) = (self.name(), self.place.display());
+        let store = state::read_state(&self.place)?;
+        store.filter(|it| it.cluster() == name).ok_or_else(|| {
+            let why = format!(
+                "{place} has no state of {name}: run `quorate apply` first, or name the state with \
+                 `--state`"
+            );
+            OperationError::Failed(why.into())
+        })
+    }
+
     /// Opens everything that the manifest names.
     pub fn open_world(&self, store: Option<&StateStore>) -> Result<RealWorld, OperationError> {
         RealWorld::open(&self.manifest, store, self.agent.as_deref())

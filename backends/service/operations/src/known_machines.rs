@@ -4,7 +4,6 @@
 use crate::context::ClusterContext;
 use crate::error::OperationError;
 use crate::messages::joined;
-use crate::state;
 use crate::world::OpenedProviders;
 use quorate_hosts::MachineAdapter;
 use quorate_manifest::text::plain;
@@ -51,13 +50,7 @@ pub struct KnownMachines {
 impl KnownMachines {
     /// Reads them from the state.
     pub fn open(context: &ClusterContext) -> Result<Self, OperationError> {
-        let (manifest, name, place) = (&context.manifest, context.name(), &context.place);
-        let store = state::read_state(place)?;
-        let store = store.filter(|it| it.cluster() == name).ok_or_else(|| {
-            OperationError::Failed(format!(
-                "{} has no state of {name}: run `quorate apply` first, or name the state with `--state`",
-                place.display()).into())
-        })?;
+        let (manifest, store) = (&context.manifest, context.existing_state()?);
         let inventory = store.inventory()?;
         let opened = OpenedProviders::open(manifest, Some(&store), None)
             .map_err(OperationError::Problems)?;

@@ -19,6 +19,8 @@ mod known_machines;
 pub mod mesh_health;
 pub mod mesh_keys;
 mod messages;
+pub mod migration;
+mod migration_record;
 pub mod observe;
 pub mod preflight;
 pub mod provider_check;

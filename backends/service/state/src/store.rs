@@ -17,6 +17,7 @@ mod document;
 mod error;
 mod inventory;
 mod journal;
+mod migration;
 mod pins;
 mod place;
 mod run_update;

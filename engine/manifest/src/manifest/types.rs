@@ -16,6 +16,7 @@ mod host_settings;
 mod kubernetes;
 mod load_balancer;
 mod maintenance;
+mod migration;
 mod need;
 mod network;
 mod node_pool;
@@ -44,6 +45,7 @@ pub use host_settings::*;
 pub use kubernetes::*;
 pub use load_balancer::*;
 pub use maintenance::*;
+pub use migration::*;
 pub use need::*;
 pub use network::*;
 pub use node_pool::*;
@@ -157,6 +159,9 @@ pub struct Cluster {
     /// The DNS records that point to the load balancers.
     #[serde(default)]
     pub dns: Vec<Dns>,
+    /// How data and traffic move from an existing cluster to this one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub migration: Option<Migration>,
     /// Replicated storage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub storage: Option<Storage>,

@@ -13,6 +13,7 @@ use super::runs::{NO_RUN, RunRecord, TraceLine, oldest_kept};
 use super::{STATE_FILE, StateStore, create, schema};
 use crate::shared::IfHeld;
 use quorate_reconcile::journal::{JournalEntry, JournalState};
+use quorate_reconcile::migration::MigrationRecord;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -42,6 +43,8 @@ pub struct StateDocument {
     pub inventory: Inventory,
     #[serde(default, skip_serializing_if = "Accounts::is_empty")]
     accounts: Accounts,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    migration: Option<MigrationRecord>,
     trace: Vec<TraceLine>,
 }
 
@@ -135,6 +138,7 @@ impl StateStore {
             runs: self.runs()?,
             inventory: self.inventory()?,
             accounts: self.accounts()?,
+            migration: self.migration()?,
             trace: self.trace(self.oldest_kept_trace()?..=NO_RUN)?,
         })
     }
@@ -213,6 +217,7 @@ impl StateStore {
             for (id, machine) in &document.inventory {
                 writing.put_machine(id, machine)?;
             }
+            writing.put_migration(document.migration.as_ref())?;
             writing.put_accounts(&document.accounts)
         })?;
         self.pins = PinnedKeys::of(&document.inventory);

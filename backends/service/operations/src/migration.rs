@@ -1,0 +1,71 @@
+//! Moves data and traffic between an existing cluster and this one. `quorate_reconcile::migration` makes all decisions.
+
+mod balancers;
+mod driver;
+mod shell;
+mod status;
+
+pub use status::{DataSetStatus, ListenerStatus, MigrationStatus};
+
+use crate::context::ClusterContext;
+use crate::error::OperationError;
+use crate::migration_record::{self, ShareFile};
+use balancers::{Balancers, shifting_pools};
+use driver::MigrationDriver;
+use quorate_reconcile::migration::{MigrationError, MigrationGoal, migrate};
+use quorate_state::StoreError;
+use std::path::Path;
+
+/// Reaches the goal if `confirm` agrees. The commands of data sets run in `directory`. The way back needs neither a
+/// confirmation nor the state lock.
+pub fn run(
+    context: &ClusterContext,
+    directory: &Path,
+    goal: MigrationGoal,
+    accept_changes: bool,
+    confirm: impl FnOnce() -> bool,
+) -> Result<(), OperationError> {
+    let settings = context.manifest.spec.migration.clone().unwrap_or_default();
+    let is_way_back = goal == MigrationGoal::Share(0);
+    let mut driver = MigrationDriver::open(context, directory, !is_way_back)?;
+    if let MigrationGoal::Share(_) = goal {
+        driver.balancers = Some(Balancers::open(context)?);
+    } else if settings.data_sets.is_empty() {
+        let why = "the manifest has no data sets: add them to `spec.migration.dataSets`";
+        return Err(OperationError::Failed(why.into()));
+    }
+    if !is_way_back && !confirm() {
+        return Err(OperationError::Stopped);
+    }
+    driver.defer_signals()?;
+    let result = migrate(&mut driver, &settings, goal, accept_changes);
+    if is_way_back {
+        // If another process has the state, the file and the load balancers keep the share.
+        drop(copy_share_to_state(context));
+    }
+    if result == Err(MigrationError::Stopped) {
+        context.messages.line("Stopped. The share and the data stay where they are; run this command again to continue.");
+        return Err(OperationError::Stopped);
+    }
+    Ok(result?)
+}
+
+fn copy_share_to_state(context: &ClusterContext) -> Result<(), StoreError> {
+    let mut store = context.lock_state("quorate traffic")?;
+    let mut record = migration_record::read(&store)?;
+    record.share = record.share.max(ShareFile::of(&store, &record).read());
+    store.remember_migration(&record)
+}
+
+/// Asks the load balancers and the data sets, without the state lock.
+pub fn status(
+    context: &ClusterContext,
+    directory: &Path,
+) -> Result<MigrationStatus, OperationError> {
+    let settings = context.manifest.spec.migration.clone().unwrap_or_default();
+    let mut driver = MigrationDriver::open(context, directory, false)?;
+    if settings.data_sets.is_empty() || !shifting_pools(&context.manifest).is_empty() {
+        driver.balancers = Some(Balancers::open(context)?);
+    }
+    Ok(MigrationStatus::read(&mut driver, &settings)?)
+}

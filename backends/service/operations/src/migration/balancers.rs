@@ -1,0 +1,84 @@
+//! The load balancers that divide traffic between the two clusters. They come from the state, so no provider is asked.
+
+use crate::context::ClusterContext;
+use crate::error::OperationError;
+use crate::known_machines::KnownMachines;
+use quorate_hosts::MachineAdapter;
+use quorate_manifest::manifest::Manifest;
+use quorate_model::call::ApiError;
+use quorate_model::resource::ResourceId;
+use quorate_model::traffic::BalancerTraffic;
+use quorate_reconcile::migration::{BalancerCall, BalancerResponses};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+/// How long a load balancer can take to respond. The others do not wait for it.
+const LIMIT: Duration = Duration::from_secs(5);
+
+pub(super) struct Balancers {
+    hosts: Arc<MachineAdapter>,
+    machines: Vec<ResourceId>,
+}
+
+/// The pools that have a listener with `oldCluster`.
+pub(super) fn shifting_pools(manifest: &Manifest) -> Vec<&str> {
+    let all = manifest.spec.load_balancers.iter();
+    let shifting = all.filter(|it| it.roles.iter().any(|role| role.old_cluster.is_some()));
+    shifting
+        .flat_map(|it| &it.pools)
+        .map(String::as_str)
+        .collect()
+}
+
+impl Balancers {
+    pub(super) fn open(context: &ClusterContext) -> Result<Self, OperationError> {
+        let pools = shifting_pools(&context.manifest);
+        let KnownMachines { ids, hosts, .. } = KnownMachines::open(context)?;
+        let machines: Vec<_> = ids
+            .into_iter()
+            .filter(|id| pools.contains(&id.pool()))
+            .collect();
+        if machines.is_empty() {
+            let why = "no load balancer has a listener with `oldCluster`: add one to the manifest, \
+                       and run `quorate apply`";
+            return Err(OperationError::Failed(why.into()));
+        }
+        Ok(Self { hosts, machines })
+    }
+
+    pub(super) async fn call(&self, call: BalancerCall) -> BalancerResponses {
+        let mut tasks = JoinSet::new();
+        for machine in &self.machines {
+            let (hosts, machine) = (Arc::clone(&self.hosts), machine.clone());
+            tasks.spawn(async move {
+                let response = match timeout(LIMIT, call_one(&hosts, &machine, call)).await {
+                    Ok(response) => response.map_err(|error| error.detail),
+                    Err(_) => Err(format!("no response within {}s", LIMIT.as_secs())),
+                };
+                (machine.to_string(), response)
+            });
+        }
+        let mut responses = tasks.join_all().await;
+        responses.sort_by(|a, b| a.0.cmp(&b.0));
+        responses
+    }
+}
+
+async fn call_one(
+    hosts: &MachineAdapter,
+    machine: &ResourceId,
+    call: BalancerCall,
+) -> Result<BalancerTraffic, ApiError> {
+    let share = match call {
+        BalancerCall::Read => return hosts.traffic(machine, &[]).await,
+        BalancerCall::Close(side) => return hosts.end_connections(machine, &[], side).await,
+        BalancerCall::Set(share) => hosts.set_share(machine, &[], share).await?,
+        BalancerCall::TakeBack(epoch) => hosts.take_back_share(machine, &[], epoch).await?,
+    };
+    Ok(BalancerTraffic {
+        share,
+        listeners: Vec::new(),
+    })
+}

@@ -1,0 +1,159 @@
+//! The real world of the migration procedure: the state, a shell, the load balancers and the clock.
+
+use super::balancers::Balancers;
+use super::shell::Shell;
+use crate::context::ClusterContext;
+use crate::error::OperationError;
+use crate::messages::Messages;
+use crate::migration_record::{self, ShareFile};
+use crate::{runtime, state};
+use quorate_driver::StopRequests;
+use quorate_manifest::manifest::MigratedDataSet;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::traffic::{ClusterSide, TrafficShare};
+use quorate_reconcile::migration::{
+    BalancerCall, BalancerResponses, DataCommand, MigrationError, MigrationRecord, MigrationResult,
+    MigrationWorld, SwitchoverEntry,
+};
+use quorate_state::{StateStore, unix_ms};
+use std::fmt::Display;
+use std::path::Path;
+use std::time::{Duration, Instant};
+use tokio::runtime::Runtime;
+
+pub(super) struct MigrationDriver {
+    pub(super) balancers: Option<Balancers>,
+    store: StateStore,
+    record: MigrationRecord,
+    share: ShareFile,
+    shell: Shell,
+    messages: Messages,
+    stops: Option<StopRequests>,
+    started: (Time, Instant),
+    runtime: Runtime,
+}
+
+fn interrupted(why: impl Display) -> MigrationError {
+    MigrationError::Interrupted(format!(
+        "{why}; to continue the migration, run this command again"
+    ))
+}
+
+impl MigrationDriver {
+    /// Opens an existing state, and with `locks` waits until no earlier command runs. A new state is never created,
+    /// because it would not know an unfinished switchover.
+    pub(super) fn open(
+        context: &ClusterContext,
+        directory: &Path,
+        locks: bool,
+    ) -> Result<Self, OperationError> {
+        let mut store = context.existing_state()?;
+        let shell = Shell {
+            directory: directory.to_owned(),
+            scratch: state::local_dir_of(&store),
+        };
+        if locks {
+            store = context.lock_state("quorate traffic")?;
+            shell.wait_for_orphan(context.messages)?;
+        }
+        let record = migration_record::read(&store)?;
+        Ok(Self {
+            balancers: None,
+            share: ShareFile::of(&store, &record),
+            store,
+            record,
+            shell,
+            messages: context.messages,
+            stops: None,
+            started: (Time::ZERO + Span::from_ms(unix_ms()), Instant::now()),
+            runtime: runtime::runtime(),
+        })
+    }
+
+    /// From now on, a signal stops the procedure only where that is safe.
+    pub(super) fn defer_signals(&mut self) -> Result<(), OperationError> {
+        let _entered = self.runtime.enter();
+        self.stops = Some(runtime::signals()?);
+        Ok(())
+    }
+}
+
+impl MigrationWorld for MigrationDriver {
+    fn now(&self) -> Time {
+        self.started.0 + Span(self.started.1.elapsed().as_nanos() as u64)
+    }
+
+    fn sleep(&mut self, span: Span) {
+        std::thread::sleep(Duration::from_nanos(span.0));
+    }
+
+    fn check_stop(&mut self) -> MigrationResult<()> {
+        match self.stops.as_mut().and_then(|it| it.try_recv().ok()) {
+            Some(_) => Err(MigrationError::Stopped),
+            None => Ok(()),
+        }
+    }
+
+    fn announce(&mut self, text: &str) {
+        self.messages.line(text);
+    }
+
+    fn journal(&self) -> &[SwitchoverEntry] {
+        &self.record.journal
+    }
+
+    fn append(&mut self, entry: SwitchoverEntry) -> MigrationResult<()> {
+        self.record.journal.push(entry);
+        let stored = self.store.remember_migration(&self.record);
+        stored.map_err(|error| interrupted(format!("{error}; writes may be paused")))
+    }
+
+    fn run(
+        &mut self,
+        set: &MigratedDataSet,
+        command: DataCommand,
+        side: ClusterSide,
+        limit: Span,
+    ) -> MigrationResult<String> {
+        let changes = !command.only_reads();
+        if changes {
+            self.store.check_lock().map_err(interrupted)?;
+        }
+        let variables = [
+            ("QUORATE_DATA_SET", set.name.as_str()),
+            ("QUORATE_SIDE", side.name()),
+            ("QUORATE_OTHER_SIDE", side.other().name()),
+        ];
+        let output = self
+            .shell
+            .run(command.line(&set.commands), variables, changes, limit);
+        output.map_err(|error| MigrationError::Failed(error.to_string()))
+    }
+
+    fn recorded_share(&self) -> TrafficShare {
+        self.record.share.max(self.share.read())
+    }
+
+    fn record_share(&mut self, share: TrafficShare) -> MigrationResult<()> {
+        self.record.share = self.recorded_share().max(share);
+        let stored = self
+            .store
+            .check_lock()
+            .and_then(|()| self.store.remember_migration(&self.record));
+        // For the way back, the file is enough.
+        if share.percent > 0 {
+            stored.map_err(interrupted)?;
+        }
+        self.share.write(share).map_err(|error| {
+            interrupted(format!(
+                "the share cannot be stored in {}: {error}",
+                self.shell.scratch.display()
+            ))
+        })
+    }
+
+    fn call(&mut self, call: BalancerCall) -> MigrationResult<BalancerResponses> {
+        let balancers = self.balancers.as_ref();
+        Ok(balancers.map_or_else(Vec::new, |it| self.runtime.block_on(it.call(call))))
+    }
+}

@@ -1,0 +1,147 @@
+//! Runs the shell commands of data sets, so that none can act after a later step.
+//!
+//! Each command has a supervising shell and a process group of its own. The supervisor outlives a Quorate that is
+//! killed, enforces the time limit, and holds a lock that the next Quorate waits for. Killing such a command instead
+//! would not stop what it has started on another computer.
+
+use crate::messages::Messages;
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
+use quorate_manifest::time::Span;
+use quorate_state::random_u64;
+use std::fs::{self, File};
+use std::io::{self, Read as _, Seek as _};
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::os::unix::process::CommandExt as _;
+use std::path::PathBuf;
+use std::process::Command;
+use std::thread;
+use std::time::{Duration, Instant};
+
+/// Its standard input is the file that gets the exit code. The command does not inherit that file, so a daemon cannot
+/// keep the lock. `kill 0` signals the supervisor's own process group.
+const SUPERVISOR: &str = r#"(sleep "$2" && kill -s KILL 0) </dev/null &
+sh -c "$1" </dev/null
+echo $? >&0
+kill -s KILL 0"#;
+
+const LOCK_FILE: &str = "migration-command";
+const MOST_OUTPUT: u64 = 1 << 20;
+
+pub(super) struct Shell {
+    /// The working directory of the commands.
+    pub(super) directory: PathBuf,
+    /// A private directory for the lock and the output.
+    pub(super) scratch: PathBuf,
+}
+
+impl Shell {
+    /// Waits for the command that a killed process has left running.
+    pub(super) fn wait_for_orphan(&self, messages: Messages) -> io::Result<()> {
+        let file = self.open(LOCK_FILE)?;
+        if file.try_lock().is_err() {
+            messages.line("waiting for a command of an interrupted switchover to end");
+            file.lock()?;
+        }
+        file.unlock()
+    }
+
+    /// Returns the output of a command. Only a command that `changes` something holds the lock.
+    pub(super) fn run(
+        &self,
+        line: &str,
+        variables: [(&str, &str); 3],
+        changes: bool,
+        limit: Span,
+    ) -> io::Result<String> {
+        let code = if changes {
+            self.open(LOCK_FILE)?
+        } else {
+            self.unnamed()?
+        };
+        code.lock()?;
+        code.set_len(0)?;
+        // With pipes, the command would fail halfway when Quorate is killed.
+        let (stdout, stderr) = (self.unnamed()?, self.unnamed()?);
+        let mut child = Command::new("sh")
+            .args(["-c", SUPERVISOR, "sh", line])
+            .arg((limit.as_secs() + 1).to_string())
+            .envs(variables)
+            .current_dir(&self.directory)
+            .stdin(code.try_clone()?)
+            .stdout(stdout.try_clone()?)
+            .stderr(stderr.try_clone()?)
+            .process_group(0)
+            .spawn()?;
+        let deadline = Instant::now() + Duration::from_nanos(limit.0);
+        while child.try_wait()?.is_none() {
+            if Instant::now() >= deadline {
+                killpg(Pid::from_raw(child.id() as i32), Signal::SIGKILL)?;
+                child.wait()?;
+                return Err(io::Error::other(format!("it timed out after {limit}")));
+            }
+            thread::sleep(Duration::from_millis(2));
+        }
+        let mut why = match text_of(code)?.trim() {
+            "0" => return text_of(stdout),
+            "" => "it was killed".to_owned(),
+            code => format!("exit code {code}"),
+        };
+        let errors = text_of(stderr)?;
+        let words: Vec<_> = errors.split_whitespace().collect();
+        if !words.is_empty() {
+            why = format!(
+                "{why} ({:.600})",
+                words[words.len().saturating_sub(50)..].join(" ")
+            );
+        }
+        Err(io::Error::other(why))
+    }
+
+    fn open(&self, name: &str) -> io::Result<File> {
+        File::options()
+            .read(true)
+            .append(true)
+            .create(true)
+            .mode(0o600)
+            .open(self.scratch.join(name))
+    }
+
+    fn unnamed(&self) -> io::Result<File> {
+        let name = format!("output-{:016x}", random_u64());
+        let file = self.open(&name)?;
+        fs::remove_file(self.scratch.join(name))?;
+        Ok(file)
+    }
+}
+
+fn text_of(mut file: File) -> io::Result<String> {
+    let mut bytes = Vec::new();
+    file.rewind()?;
+    file.take(MOST_OUTPUT).read_to_end(&mut bytes)?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn command_that_hangs_or_fails_has_no_output_and_releases_the_lock() {
+        let dir = tempfile::tempdir().unwrap();
+        let shell = Shell {
+            directory: dir.path().into(),
+            scratch: dir.path().into(),
+        };
+        let run = |line: &str, ms| {
+            let result = shell.run(line, [("A", "$(a) b"); 3], true, Span::from_ms(ms));
+            result.unwrap_or_else(|error| error.to_string())
+        };
+        assert_eq!(run("echo 1; sleep 60", 20), "it timed out after 20ms");
+        assert_eq!(
+            run("echo 1; echo no >&2; exit 3", 60_000),
+            "exit code 3 (no)"
+        );
+        assert_eq!(run("cat; echo \"$A\"", 60_000), "$(a) b\n");
+    }
+}

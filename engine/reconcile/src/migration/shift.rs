@@ -1,0 +1,258 @@
+//! Changes the share of the new cluster in steps, watches its health, and drains a side that has no share.
+
+use super::switchover::switch_all;
+use super::world::MigrationError::{Failed, Interrupted};
+use super::world::{BalancerCall, BalancerResponses, MigrationResult, MigrationWorld, caught};
+use quorate_manifest::manifest::Migration;
+use quorate_manifest::time::{Span, Time};
+use quorate_model::traffic::ClusterSide::{self, New, Old};
+use quorate_model::traffic::{BalancerTraffic, TrafficShare};
+
+/// The time between two reads of the load balancers.
+const POLL: Span = Span::from_secs(1);
+
+/// Moves to a share above 0. A way back that is taken after `began` supersedes this shift.
+pub(super) fn shift(
+    world: &mut dyn MigrationWorld,
+    settings: &Migration,
+    percent: u8,
+    began: Time,
+) -> MigrationResult<()> {
+    let unchanged = "the share was not changed: see `quorate traffic status`";
+    let seen = call(world, BalancerCall::Read)?;
+    require_all(&seen).map_err(|it| it.and(unchanged))?;
+    let current = reached(&seen).map(|it| it.share).max().unwrap_or_default();
+    let newest = current.max(world.recorded_share()).epoch;
+    let (began, now) = (
+        began.since(Time::ZERO).as_ms(),
+        world.now().since(Time::ZERO).as_ms(),
+    );
+    let is_superseded = newest > began && newest <= now;
+    let epoch = if is_superseded {
+        began
+    } else {
+        began.max(newest + 1)
+    };
+    let mut share = TrafficShare {
+        epoch,
+        step: 0,
+        percent: current.percent,
+    };
+    let lowers = percent < current.percent;
+    if lowers || current.percent == 0 {
+        require_healthy(&seen, if lowers { Old } else { New }).map_err(|it| it.and(unchanged))?;
+    }
+    // The load balancers learn the epoch first, so that a way back exceeds it whatever its clock says.
+    set(world, share).map_err(|it| it.and(unchanged))?;
+    if let Err(why) = caught(require_healthy(&seen, New))? {
+        return retreat(world, settings, why);
+    }
+    if !lowers {
+        switch_all(world, settings, New)?;
+    }
+    for percent in settings.shares(current.percent, percent) {
+        share = TrafficShare {
+            epoch,
+            step: share.step + 1,
+            percent,
+        };
+        if let Err(why) = caught(step(world, settings, share))? {
+            return retreat(world, settings, why);
+        }
+    }
+    if percent < 100 {
+        return Ok(());
+    }
+    match caught(drain(world, settings, Old, &|seen| judge(seen, share)))? {
+        Ok(seen) => require_drained(&seen, Old),
+        Err(why) => retreat(world, settings, why),
+    }
+}
+
+/// Sends all new connections to the old cluster, without reading anything first.
+pub(super) fn go_back(world: &mut dyn MigrationWorld, settings: &Migration) -> MigrationResult<()> {
+    let now = world.now().since(Time::ZERO).as_ms();
+    let epoch = now.max(world.recorded_share().epoch + 1);
+    world.record_share(TrafficShare {
+        epoch,
+        step: 0,
+        percent: 0,
+    })?;
+    world.announce("sending all new connections to the old cluster");
+    let told = call(world, BalancerCall::TakeBack(epoch))?;
+    let seen = drain(world, settings, New, &|seen| {
+        require_healthy(seen, Old)
+            .map_err(|it| it.and("its share is 100% now: repair it, or shift to the new cluster"))
+    })?;
+    let advice = "it may keep its former share: shift to 0 again when it is reachable";
+    require_all(&told).map_err(|it| it.and(advice))?;
+    require_all(&seen).map_err(|it| it.and("the share is 0%, but its connections are unknown"))?;
+    require_drained(&seen, New)
+}
+
+/// Takes the share back after a failure, unless the old cluster cannot serve it.
+fn retreat(
+    world: &mut dyn MigrationWorld,
+    settings: &Migration,
+    why: String,
+) -> MigrationResult<()> {
+    let seen = world.call(BalancerCall::Read)?;
+    let outcome = match require_healthy(&seen, Old) {
+        Err(old) => format!("the share was not taken back, because {old}"),
+        Ok(()) => match caught(go_back(world, settings))? {
+            Ok(()) => {
+                "all traffic is back at the old cluster, and no data was switched back".to_owned()
+            }
+            Err(rest) => format!("the share was taken back, but {rest}"),
+        },
+    };
+    Err(Failed(why).and(&outcome))
+}
+
+fn step(
+    world: &mut dyn MigrationWorld,
+    settings: &Migration,
+    share: TrafficShare,
+) -> MigrationResult<()> {
+    world.check_stop()?;
+    set(world, share)?;
+    world.announce(&format!(
+        "sending {}% of new connections to the new cluster",
+        share.percent
+    ));
+    let deadline = world.now() + settings.interval.0;
+    loop {
+        world.sleep(POLL);
+        let seen = call(world, BalancerCall::Read)?;
+        judge(&seen, share)?;
+        world.check_stop()?;
+        if world.now() >= deadline {
+            let (old, new) = (connections(&seen, Old), connections(&seen, New));
+            world.announce(&format!(
+                "open connections: {old} to the old cluster, {new} to the new cluster"
+            ));
+            return Ok(());
+        }
+    }
+}
+
+fn set(world: &mut dyn MigrationWorld, share: TrafficShare) -> MigrationResult<()> {
+    world.record_share(share)?;
+    require_newest(share, world.recorded_share())?;
+    require_share(&call(world, BalancerCall::Set(share))?, share)
+}
+
+/// Waits for the connections of a side to end, and closes those that are left at the limit.
+fn drain(
+    world: &mut dyn MigrationWorld,
+    settings: &Migration,
+    side: ClusterSide,
+    check: &dyn Fn(&BalancerResponses) -> MigrationResult<()>,
+) -> MigrationResult<BalancerResponses> {
+    let (name, limit) = (side.name(), settings.drain_timeout.0);
+    let deadline = world.now() + limit;
+    let (mut is_first, mut closings) = (true, 0);
+    loop {
+        let seen = call(world, BalancerCall::Read)?;
+        check(&seen)?;
+        let left = connections(&seen, side);
+        if left == 0 || closings == 3 {
+            return Ok(seen);
+        }
+        world.check_stop()?;
+        if world.now() >= deadline {
+            world.announce(&format!(
+                "closing the connections to the {name} cluster ({left} left)"
+            ));
+            world.call(BalancerCall::Close(side))?;
+            closings += 1;
+            continue;
+        }
+        if std::mem::take(&mut is_first) {
+            world.announce(&format!(
+                "waiting up to {limit} for connections to the {name} cluster to end ({left} left)"
+            ));
+        }
+        world.sleep(POLL);
+    }
+}
+
+/// Makes a call, and repeats it once if a load balancer does not respond.
+fn call(
+    world: &mut dyn MigrationWorld,
+    request: BalancerCall,
+) -> MigrationResult<BalancerResponses> {
+    let seen = world.call(request)?;
+    if require_all(&seen).is_ok() {
+        Ok(seen)
+    } else {
+        world.call(request)
+    }
+}
+
+fn reached(seen: &BalancerResponses) -> impl Iterator<Item = &BalancerTraffic> {
+    seen.iter().filter_map(|it| it.1.as_ref().ok())
+}
+
+fn connections(seen: &BalancerResponses, side: ClusterSide) -> u32 {
+    let listeners = reached(seen).flat_map(|it| &it.listeners);
+    listeners.map(|it| it.side(side).connections).sum()
+}
+
+fn judge(seen: &BalancerResponses, share: TrafficShare) -> MigrationResult<()> {
+    require_share(seen, share)?;
+    require_healthy(seen, New)
+}
+
+fn require_newest(own: TrafficShare, other: TrafficShare) -> MigrationResult<()> {
+    if other.epoch > own.epoch {
+        let percent = other.percent;
+        return Err(Interrupted(format!(
+            "another command has set the share to {percent}%, so this shift has stopped"
+        )));
+    }
+    Ok(())
+}
+
+fn require_share(seen: &BalancerResponses, share: TrafficShare) -> MigrationResult<()> {
+    reached(seen).try_for_each(|it| require_newest(share, it.share))?;
+    require_all(seen)?;
+    match reached(seen).find(|it| it.share.percent != share.percent) {
+        Some(other) => Err(Failed(format!(
+            "a load balancer has a share of {}% instead of {}%",
+            other.share.percent, share.percent
+        ))),
+        None => Ok(()),
+    }
+}
+
+fn require_all(seen: &BalancerResponses) -> MigrationResult<()> {
+    seen.iter().try_for_each(|(name, response)| match response {
+        Ok(_) => Ok(()),
+        Err(why) => Err(Failed(format!("the load balancer {name} failed: {why}"))),
+    })
+}
+
+fn require_healthy(seen: &BalancerResponses, side: ClusterSide) -> MigrationResult<()> {
+    for (name, response) in seen {
+        let mut listeners = response.iter().flat_map(|it| &it.listeners);
+        if let Some(failing) = listeners.find(|it| it.side(side).healthy == 0) {
+            let (side, listener) = (side.name(), &failing.listener);
+            return Err(Failed(format!(
+                "the {side} cluster fails the health checks of {listener} on {name}"
+            )));
+        }
+    }
+    Ok(())
+}
+
+fn require_drained(seen: &BalancerResponses, side: ClusterSide) -> MigrationResult<()> {
+    match connections(seen, side) {
+        0 => Ok(()),
+        left => Err(Failed(format!(
+            "the share was set, but connections to the {} cluster could not be closed ({left} left): \
+             watch them with `quorate traffic status`",
+            side.name()
+        ))),
+    }
+}

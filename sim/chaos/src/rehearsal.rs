@@ -1,0 +1,214 @@
+//! Rehearses a migration: the real procedure moves to the new cluster and back in a model, once for each failure at
+//! each of its steps. The model judges a run by what its clients see, and shares no rule with the procedure.
+
+mod database;
+mod fault;
+mod model;
+mod outline;
+#[cfg(test)]
+mod tests;
+
+pub use outline::{MigrationStep, steps};
+
+use fault::Fault;
+use model::Model;
+use quorate_manifest::manifest::{Manifest, Migration};
+use quorate_manifest::time::Span;
+use quorate_model::traffic::ClusterSide::{New, Old};
+use quorate_reconcile::migration::{
+    MigrationError, MigrationGoal, MigrationResult, MigrationWorld, migrate,
+};
+use serde::Serialize;
+
+/// The time until a process that was killed runs again.
+const RESTART: Span = Span::from_ms(500);
+/// Longer intervals and drains only repeat the same read, so they are shortened to this.
+const LONGEST_WATCH: Span = Span::from_secs(2);
+
+/// The record of a rehearsal.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Rehearsal {
+    /// All runs. The first one has no failure.
+    pub runs: Vec<RehearsalRun>,
+    /// The workloads that the data sets name.
+    pub workloads: Vec<String>,
+    /// The listeners whose traffic is shifted, as `BALANCER/LISTENER`.
+    pub listeners: Vec<String>,
+}
+
+/// One move to the new cluster and back.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct RehearsalRun {
+    /// The step at which the failure happened.
+    pub step: String,
+    /// The failure.
+    pub failure: String,
+    /// The number of writes that the databases acknowledged.
+    pub acknowledged_writes: u64,
+    /// The longest time for which a data set had no writer.
+    pub longest_pause_ms: u64,
+    /// The first guarantee that was broken.
+    pub violation: Option<String>,
+}
+
+impl Rehearsal {
+    /// What a rehearsal does not show.
+    pub const LIMITS: &str = "The rehearsal runs Quorate's procedure against a model in which each command takes \
+        100 ms. It does not run your commands or your applications.";
+
+    /// Whether no run broke a guarantee.
+    #[must_use]
+    pub fn passed(&self) -> bool {
+        self.runs.iter().all(|it| it.violation.is_none())
+    }
+
+    /// The result in one sentence.
+    #[must_use]
+    pub fn verdict(&self) -> String {
+        let runs = self.runs.len();
+        match self.runs.iter().filter(|it| it.violation.is_some()).count() {
+            0 if self.runs.iter().all(|it| it.acknowledged_writes == 0) => {
+                format!("The traffic shift passed all {runs} simulated runs; it has no data sets.")
+            }
+            0 => format!(
+                "The migration passed all {runs} simulated runs, with no lost write and never two writers."
+            ),
+            failed => format!("The migration failed {failed} of {runs} simulated runs."),
+        }
+    }
+
+    /// Each failure with its runs, its failed runs, and its longest pause of writes in milliseconds.
+    #[must_use]
+    pub fn by_failure(&self) -> Vec<(&str, usize, usize, u64)> {
+        let groups = self.runs.chunk_by(|a, b| a.failure == b.failure);
+        groups
+            .map(|runs| {
+                let failed = runs.iter().filter(|it| it.violation.is_some()).count();
+                let pause = runs.iter().map(|it| it.longest_pause_ms).max();
+                (
+                    runs[0].failure.as_str(),
+                    runs.len(),
+                    failed,
+                    pause.unwrap_or(0),
+                )
+            })
+            .collect()
+    }
+}
+
+/// Rehearses the migration of a manifest. Returns `None` if it has neither a data set nor an old cluster.
+#[must_use]
+pub fn rehearse(manifest: &Manifest) -> Option<Rehearsal> {
+    let settings = manifest.spec.migration.clone().unwrap_or_default();
+    let listeners = outline::listeners(manifest);
+    if listeners.is_empty() && settings.data_sets.is_empty() {
+        return None;
+    }
+    let workloads = settings
+        .data_sets
+        .iter()
+        .flat_map(|it| it.workloads.clone())
+        .collect();
+    let runs = all_runs(settings, &listeners, &|model, settings, goal| {
+        migrate(model, settings, goal, false)
+    })
+    .collect();
+    Some(Rehearsal {
+        runs,
+        workloads,
+        listeners,
+    })
+}
+
+/// The procedure under test.
+type Procedure = dyn Fn(&mut Model, &Migration, MigrationGoal) -> MigrationResult<()>;
+
+/// A run without a failure finds the steps. The other runs follow, grouped by their failure.
+fn all_runs(
+    mut settings: Migration,
+    listeners: &[String],
+    procedure: &Procedure,
+) -> impl Iterator<Item = RehearsalRun> {
+    for watch in [&mut settings.interval, &mut settings.drain_timeout] {
+        watch.0 = watch.0.min(LONGEST_WATCH);
+    }
+    let (has_data, has_traffic) = (!settings.data_sets.is_empty(), !listeners.is_empty());
+    let mut goals = match has_traffic {
+        true => vec![MigrationGoal::Share(100), MigrationGoal::Share(0)],
+        false => vec![MigrationGoal::Data(New)],
+    };
+    let can_return = settings
+        .data_sets
+        .iter()
+        .all(|it| it.commands.follow.is_some());
+    goals.extend(can_return.then_some(MigrationGoal::Data(Old)));
+    let play = move |fault: Option<(usize, Fault)>| {
+        let mut model = Model::new(&settings, listeners, fault);
+        let reverses = fault.is_some_and(|it| it.1 == Fault::KilledAndReversed);
+        for goal in &goals {
+            pursue(&mut model, &settings, *goal, reverses, procedure);
+        }
+        // Commands that are still under way take effect.
+        model.sleep(settings.command_timeout.0);
+        model.check_service();
+        model
+    };
+    let steps = play(None).steps;
+    let mut faults = vec![None];
+    for fault in Fault::ALL {
+        let fitting = (0..steps.len()).filter(|at| fault.fits(steps[*at].0, has_data, has_traffic));
+        faults.extend(fitting.map(|at| Some((at, fault))));
+    }
+    faults.into_iter().map(move |fault| {
+        let model = play(fault);
+        let pauses = model.databases.values().map(|it| it.longest_pause.as_ms());
+        RehearsalRun {
+            step: fault.map_or_else(
+                || "all steps".to_owned(),
+                |(at, _)| format!("{}. {}", at + 1, steps[at].1),
+            ),
+            failure: fault.map_or("No failure", |it| it.1.text()).to_owned(),
+            acknowledged_writes: model
+                .databases
+                .values()
+                .map(|it| it.writes.len() as u64)
+                .sum(),
+            longest_pause_ms: pauses.max().unwrap_or(0),
+            violation: model.violation,
+        }
+    })
+}
+
+/// Acts as an operator does: runs the command, and after a failure repairs the cause and runs it again.
+fn pursue(
+    model: &mut Model,
+    settings: &Migration,
+    goal: MigrationGoal,
+    reverses: bool,
+    procedure: &Procedure,
+) {
+    let mut result = procedure(model, settings, goal);
+    if let Err(MigrationError::Interrupted(_)) = result {
+        model.sleep(RESTART);
+        if reverses && goal != MigrationGoal::Share(0) {
+            let side = if goal == MigrationGoal::Data(Old) {
+                New
+            } else {
+                Old
+            };
+            // It is refused if the data has no way back. Clients have to be served in either case.
+            drop(procedure(model, settings, MigrationGoal::Data(side)));
+            model.check_service();
+        }
+        result = procedure(model, settings, goal);
+    }
+    model.check_service();
+    if result.is_err() {
+        model.repair();
+        result = procedure(model, settings, goal);
+    }
+    match result {
+        Ok(()) => model.check_goal(goal),
+        Err(why) => model.violate(&format!("the migration cannot be completed: {why}")),
+    }
+}

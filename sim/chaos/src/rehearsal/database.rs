@@ -1,0 +1,101 @@
+//! A database with asynchronous replication between two clusters, and a client that writes wherever it can.
+//!
+//! It obeys every command, even a harmful one, and then reports the harm.
+
+use quorate_manifest::time::{Span, Time};
+use quorate_model::traffic::ClusterSide;
+use quorate_reconcile::migration::DataCommand;
+
+#[derive(Default)]
+struct Instance {
+    /// How many of the acknowledged writes it has.
+    applied: usize,
+    writable: bool,
+    follows: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Database {
+    /// The old and the new side.
+    sides: [Instance; 2],
+    /// When each write was acknowledged.
+    pub(super) writes: Vec<Time>,
+    /// A command that is still under way, and the latest time at which it takes effect.
+    pub(super) late: Option<(DataCommand, ClusterSide, Time)>,
+    pause: Span,
+    pub(super) longest_pause: Span,
+}
+
+fn index(side: ClusterSide) -> usize {
+    usize::from(side == ClusterSide::New)
+}
+
+impl Database {
+    /// The old side is the writer, and the new side is its replica.
+    pub(super) fn replicating() -> Self {
+        let mut database = Self::default();
+        database.execute(DataCommand::Promote, ClusterSide::Old);
+        database.repair();
+        database
+    }
+
+    pub(super) fn is_writable(&self, side: ClusterSide) -> bool {
+        self.sides[index(side)].writable
+    }
+
+    /// Makes each side that is read-only a replica.
+    pub(super) fn repair(&mut self) {
+        for side in &mut self.sides {
+            side.follows = !side.writable;
+        }
+    }
+
+    /// Executes a command, and returns its output.
+    pub(super) fn execute(&mut self, command: DataCommand, side: ClusterSide) -> String {
+        let it = &mut self.sides[index(side)];
+        match command {
+            DataCommand::Writable => return it.writable.to_string(),
+            DataCommand::Position => return it.applied.to_string(),
+            DataCommand::StopWrites => it.writable = false,
+            DataCommand::Promote => (it.writable, it.follows) = (true, false),
+            DataCommand::Follow => (it.writable, it.follows) = (false, true),
+        }
+        String::new()
+    }
+
+    /// Simulates the `span` that ends `now`, and returns the guarantee that is broken. Without a `lag`, nothing is
+    /// replicated.
+    pub(super) fn advance(
+        &mut self,
+        now: Time,
+        span: Span,
+        lag: Option<Span>,
+    ) -> Option<&'static str> {
+        // A late promotion arrives at the worst moment: as soon as the other side is writable.
+        if let Some((command, side, at)) = self.late
+            && (at <= now || (command == DataCommand::Promote && self.is_writable(side.other())))
+        {
+            self.late = None;
+            self.execute(command, side);
+        }
+        if self.sides.iter().all(|it| it.writable) {
+            return Some("both clusters were writable");
+        }
+        if let Some(writer) = self.sides.iter_mut().find(|it| it.writable) {
+            if writer.applied < self.writes.len() {
+                return Some("an acknowledged write was lost");
+            }
+            writer.applied += 1;
+            self.writes.push(now);
+            self.pause = Span::ZERO;
+        } else {
+            self.pause += span;
+            self.longest_pause = self.longest_pause.max(self.pause);
+        }
+        let arrived = lag.map_or(0, |lag| self.writes.partition_point(|at| *at + lag <= now));
+        for replica in self.sides.iter_mut().filter(|it| it.follows) {
+            replica.applied = replica.applied.max(arrived);
+        }
+        None
+    }
+}
