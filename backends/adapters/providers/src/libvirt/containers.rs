@@ -234,7 +234,11 @@ impl ContainerHost {
         let Some(domain) = found else {
             return Ok(());
         };
-        let stopped = session.destroy_domain(&domain).await;
+        // libvirt gives up if a pod's control group disappears while it kills the processes.
+        let stopped = match session.destroy_domain(&domain).await {
+            Err(_) => session.destroy_domain(&domain).await,
+            stopped => stopped,
+        };
         stopped.map_err(error_while(&doing))?;
         let gone = session.undefine_domain(&domain, 0).await;
         gone.map_err(error_while(&doing))
