@@ -2,11 +2,8 @@
 //!
 //! The share is not part of any resource's spec, so no plan resets it.
 
-use crate::resource::ResourceId;
-use crate::topology::Topology;
 use serde::{Deserialize, Serialize};
 use std::cmp::{Ordering, Reverse};
-use std::collections::BTreeSet;
 
 /// One of the two clusters of a migration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -44,10 +41,23 @@ impl ClusterSide {
 pub struct TrafficShare {
     /// Identifies the command that set the share. A later command has a greater epoch.
     pub epoch: u64,
-    /// Counts the changes of that command.
+    /// Counts the changes of that command. If it is above 0, the new cluster is in service: even at
+    /// 0%, it gets the connections of a listener that has no healthy backend in the old cluster.
     pub step: u32,
     /// The share, from 0 to 100.
     pub percent: u8,
+}
+
+impl TrafficShare {
+    /// Returns the first share of a later command. A new cluster that is in service stays in service.
+    #[must_use]
+    pub fn continued(self, epoch: u64, percent: u8) -> Self {
+        Self {
+            epoch,
+            step: self.step.min(1),
+            percent,
+        }
+    }
 }
 
 impl Ord for TrafficShare {
@@ -103,16 +113,4 @@ pub struct BalancerTraffic {
     pub share: TrafficShare,
     /// The listeners with `oldCluster`.
     pub listeners: Vec<ListenerTraffic>,
-}
-
-/// Returns the machines that have a listener with `oldCluster`, in order.
-#[must_use]
-pub fn shifting_balancers(topology: &Topology) -> Vec<ResourceId> {
-    let balancers = topology.manifest.spec.load_balancers.iter();
-    let machines: BTreeSet<_> = balancers
-        .filter(|it| it.roles.iter().any(|role| role.old_cluster.is_some()))
-        .flat_map(|it| topology.load_balancer_nodes(it))
-        .map(|node| node.id.clone())
-        .collect();
-    machines.into_iter().collect()
 }

@@ -47,7 +47,7 @@ pub fn migrate(
         }
         MigrationGoal::Data(to) => {
             switchover::resume(world, settings, to, accept_changes)?;
-            switchover::switch_all(world, settings, to)
+            switchover::switch_all(world, settings, to, &|_| Ok(()))
         }
     }
 }

@@ -203,7 +203,8 @@ fn pursue(
         result = procedure(model, settings, goal);
     }
     model.check_service();
-    if result.is_err() {
+    // Without a failure, a repair would hide a defect of the procedure.
+    if result.is_err() && model.planned.is_some() {
         model.repair();
         result = procedure(model, settings, goal);
     }

@@ -30,7 +30,7 @@ store_share() {
 
 # Gives the stored share to the running HAProxy.
 activate_share() {
-    ask_haproxy "set map $share_map percent $percent" >/dev/null || true
+    ask_haproxy "set map $share_map step $step; set map $share_map percent $percent" >/dev/null || true
     [ "$(active_percent)" = "$percent" ] ||
         fail 1 "HAProxy does not respond; it will use the share of $percent% when it starts"
 }

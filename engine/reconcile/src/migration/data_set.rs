@@ -18,6 +18,8 @@ pub struct DataSetCommands<'a> {
     pub(super) set: &'a MigratedDataSet,
     /// Whether a command can still take effect.
     pub(super) unsettled: bool,
+    /// Whether an earlier process began the switchover.
+    pub(super) is_resumed: bool,
 }
 
 impl<'a> DataSetCommands<'a> {
@@ -32,6 +34,7 @@ impl<'a> DataSetCommands<'a> {
             settings,
             set,
             unsettled: false,
+            is_resumed: false,
         }
     }
 

@@ -33,11 +33,7 @@ pub(super) fn shift(
     } else {
         began.max(newest + 1)
     };
-    let mut share = TrafficShare {
-        epoch,
-        step: 0,
-        percent: current.percent,
-    };
+    let mut share = current.continued(epoch, current.percent);
     let lowers = percent < current.percent;
     if lowers || current.percent == 0 {
         require_healthy(&seen, if lowers { Old } else { New }).map_err(|it| it.and(unchanged))?;
@@ -48,7 +44,7 @@ pub(super) fn shift(
         return retreat(world, settings, why);
     }
     if !lowers {
-        switch_all(world, settings, New)?;
+        switch_all(world, settings, New, &|world| require_current(world, share))?;
     }
     for percent in settings.shares(current.percent, percent) {
         share = TrafficShare {
@@ -69,22 +65,37 @@ pub(super) fn shift(
     }
 }
 
-/// Sends all new connections to the old cluster, without reading anything first.
+/// Sends all new connections to the old cluster, without reading anything first. The new cluster stays in service
+/// until the old one has proved healthy, so this causes no outage if the old cluster is gone.
 pub(super) fn go_back(world: &mut dyn MigrationWorld, settings: &Migration) -> MigrationResult<()> {
     let now = world.now().since(Time::ZERO).as_ms();
-    let epoch = now.max(world.recorded_share().epoch + 1);
-    world.record_share(TrafficShare {
-        epoch,
-        step: 0,
-        percent: 0,
-    })?;
+    let recorded = world.recorded_share();
+    let epoch = now.max(recorded.epoch + 1);
+    world.record_share(recorded.continued(epoch, 0))?;
     world.announce("sending all new connections to the old cluster");
     let told = call(world, BalancerCall::TakeBack(epoch))?;
+    let unhealthy = match reached(&told).any(|it| it.share.step > 0) {
+        true => {
+            "the new cluster gets its connections until it recovers: repair it, and shift to 0 again"
+        }
+        false => "its share is 100%: repair it, or shift to the new cluster",
+    };
     let seen = drain(world, settings, New, &|seen| {
-        require_healthy(seen, Old)
-            .map_err(|it| it.and("its share is 100% now: repair it, or shift to the new cluster"))
+        require_healthy(seen, Old).map_err(|it| it.and(unhealthy))
     })?;
     let advice = "it may keep its former share: shift to 0 again when it is reachable";
+    if let Some(epoch) = reached(&told).map(|it| it.share.epoch + 1).max()
+        && reached(&seen).next().is_some()
+    {
+        let out_of_service = TrafficShare {
+            epoch,
+            step: 0,
+            percent: 0,
+        };
+        world.record_share(out_of_service)?;
+        require_all(&call(world, BalancerCall::Set(out_of_service))?)
+            .map_err(|it| it.and(advice))?;
+    }
     require_all(&told).map_err(|it| it.and(advice))?;
     require_all(&seen).map_err(|it| it.and("the share is 0%, but its connections are unknown"))?;
     require_drained(&seen, New)
@@ -99,6 +110,9 @@ fn retreat(
     let seen = world.call(BalancerCall::Read)?;
     let outcome = match require_healthy(&seen, Old) {
         Err(old) => format!("the share was not taken back, because {old}"),
+        Ok(()) if reached(&seen).next().is_none() => {
+            "the share was not taken back, because no load balancer responds".to_owned()
+        }
         Ok(()) => match caught(go_back(world, settings))? {
             Ok(()) => {
                 "all traffic is back at the old cluster, and no data was switched back".to_owned()
@@ -202,6 +216,13 @@ fn connections(seen: &BalancerResponses, side: ClusterSide) -> u32 {
 fn judge(seen: &BalancerResponses, share: TrafficShare) -> MigrationResult<()> {
     require_share(seen, share)?;
     require_healthy(seen, New)
+}
+
+/// Fails if another command, on this computer or on another one, has set a share since.
+fn require_current(world: &mut dyn MigrationWorld, share: TrafficShare) -> MigrationResult<()> {
+    let seen = world.call(BalancerCall::Read)?;
+    reached(&seen).try_for_each(|it| require_newest(share, it.share))?;
+    require_newest(share, world.recorded_share())
 }
 
 fn require_newest(own: TrafficShare, other: TrafficShare) -> MigrationResult<()> {

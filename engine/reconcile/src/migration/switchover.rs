@@ -52,6 +52,7 @@ pub(super) fn resume(
         };
         let mut data = DataSetCommands::new(world, settings, set);
         data.unsettled = true;
+        data.is_resumed = true;
         let phase = match entry.phase {
             Stopping | Comparing if entry.to != wanted => Reopening,
             Promoting | Following => recheck(&mut data, &entry).map_err(|it| it.and(PAUSED))?,
@@ -62,16 +63,18 @@ pub(super) fn resume(
     Ok(())
 }
 
-/// Switches each data set over that is not writable on this side yet.
+/// Switches each data set over that is not writable on this side yet. `may_start` is asked before writes stop.
 pub(super) fn switch_all(
     world: &mut dyn MigrationWorld,
     settings: &Migration,
     to: ClusterSide,
+    may_start: &dyn Fn(&mut dyn MigrationWorld) -> MigrationResult<()>,
 ) -> MigrationResult<()> {
     for set in &settings.data_sets {
         let mut data = DataSetCommands::new(world, settings, set);
         let advice = "its switchover was not started: check the databases and their replication";
         if prepare(&mut data, to).map_err(|it| it.and(advice))? {
+            may_start(&mut *data.world)?;
             data.world.check_stop()?;
             run_from(&mut data, to, Stopping)?;
         }
@@ -223,14 +226,24 @@ fn execute(
     }))
 }
 
-/// Makes the source writable again, unless somebody else has promoted the target. An unreachable target is no
-/// obstacle: it was read-only before, and this switchover has not promoted it.
+/// Makes the source writable again, unless somebody else has promoted the target. An unreachable target is an
+/// obstacle only after an interruption, because an operator may have promoted it to end the pause of writes.
 fn reopen(data: &mut DataSetCommands<'_>, from: ClusterSide) -> MigrationResult<()> {
-    if caught(data.writable(from.other()))? == Ok(true) {
+    let target = caught(data.writable(from.other()))?;
+    if target == Ok(true) {
         data.world.announce(
             "writes are not resumed there, because the other cluster has become writable",
         );
         return data.require_writable(from, false);
+    }
+    if let Err(why) = target
+        && data.is_resumed
+        && caught(data.writable(from))? != Ok(true)
+    {
+        return Err(Failed(why).and(&format!(
+            "if you are sure that it is read-only, run `promote` for the {} cluster yourself",
+            from.name()
+        )));
     }
     data.promote(from)
 }

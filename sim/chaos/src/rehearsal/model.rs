@@ -25,7 +25,7 @@ pub(super) struct Model {
     pub(super) databases: BTreeMap<String, Database>,
     balancers: Vec<BalancerTraffic>,
     /// The failure, and the index of its step.
-    planned: Option<(usize, Fault)>,
+    pub(super) planned: Option<(usize, Fault)>,
     /// The failure from its step until the repair.
     active: Option<Fault>,
     /// The steps so far. Only a run without a failure describes them.
@@ -96,6 +96,7 @@ impl Model {
             MigrationGoal::Share(percent) => self.balancers.iter().all(|it| {
                 let idle = if percent == 0 { New } else { Old };
                 it.share.percent == percent
+                    && (it.share.step > 0) == (percent > 0)
                     && it.listeners.iter().all(|it| it.side(idle).connections == 0)
             }),
         };
@@ -143,11 +144,7 @@ impl Model {
         let before = self.balancers[at].share;
         let share = match call {
             BalancerCall::Set(share) => share.max(before),
-            BalancerCall::TakeBack(epoch) => TrafficShare {
-                epoch: epoch.max(before.epoch + 1),
-                step: 0,
-                percent: 0,
-            },
+            BalancerCall::TakeBack(epoch) => before.continued(epoch.max(before.epoch + 1), 0),
             BalancerCall::Read | BalancerCall::Close(_) => before,
         };
         if share != before && share.percent != self.record.share.percent {

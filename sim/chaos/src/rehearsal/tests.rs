@@ -65,10 +65,15 @@ enum Distortion {
     IgnoresLateCommands,
     IgnoresHealth,
     RecordsNoShare,
+    SkipsFollow,
     /// Another process takes the way back during the switchover.
     WayBack,
     /// Both clusters fail their health checks once the new one has a share.
     BothUnhealthy,
+    /// No load balancer responds once the new cluster has a share.
+    Offline,
+    /// The old cluster fails its health checks, and the commands for it fail.
+    OldIsGone,
 }
 
 struct Distorted<'a>(&'a mut Model, Distortion);
@@ -110,6 +115,10 @@ impl MigrationWorld for Distorted<'_> {
     ) -> MigrationResult<String> {
         match (self.1, command) {
             (Distortion::IgnoresPositions, DataCommand::Position) => Ok("0".to_owned()),
+            (Distortion::SkipsFollow, DataCommand::Follow) => Ok(String::new()),
+            (Distortion::OldIsGone, _) if side == Old => {
+                Err(MigrationError::Failed("no response".to_owned()))
+            }
             _ => self.0.run(set, command, side, limit),
         }
     }
@@ -129,6 +138,10 @@ impl MigrationWorld for Distorted<'_> {
             match (self.1, traffic.share.percent) {
                 (Distortion::IgnoresHealth, _) => it.new.healthy = 1,
                 (Distortion::BothUnhealthy, 1..) => (it.old.healthy, it.new.healthy) = (0, 0),
+                (Distortion::OldIsGone, _) => it.old.healthy = 0,
+                (Distortion::Offline, 1..) => {
+                    return Ok(vec![("0".to_owned(), Err("no response".to_owned()))]);
+                }
                 _ => {}
             }
         }
@@ -151,6 +164,7 @@ fn rehearsal_catches_broken_procedures() {
         ),
         (Distortion::IgnoresHealth, "kept its share"),
         (Distortion::RecordsNoShare, "before it was durable"),
+        (Distortion::SkipsFollow, "cannot be completed"),
     ] {
         let broken = move |model: &mut Model, settings: &Migration, goal: MigrationGoal| {
             migrate(&mut Distorted(model, defect), settings, goal, false)
@@ -178,6 +192,7 @@ fn shift_yields_to_a_way_back_and_does_not_return_to_an_unhealthy_cluster() {
             "the share was not taken back",
             10,
         ),
+        (Distortion::Offline, "no load balancer responds", 10),
     ] {
         let mut model = Model::new(&settings(), &web(), None);
         let result = migrate(
@@ -189,6 +204,59 @@ fn shift_yields_to_a_way_back_and_does_not_return_to_an_unhealthy_cluster() {
         let error = result.unwrap_err().to_string();
         assert!(error.contains(message), "{error}");
         assert_eq!(model.recorded_share().percent, percent);
+    }
+}
+
+#[test]
+fn way_back_keeps_a_running_shift_from_switching_more_data() {
+    let mut settings = settings();
+    let mut second = settings.data_sets[0].clone();
+    second.name = "carts".to_owned();
+    settings.data_sets.push(second);
+    let mut model = Model::new(&settings, &web(), None);
+    let mut world = Distorted(&mut model, Distortion::WayBack);
+    migrate(&mut world, &settings, MigrationGoal::Share(100), false).unwrap_err();
+    assert!(model.databases["orders"].is_writable(New));
+    assert!(model.databases["carts"].is_writable(Old));
+}
+
+#[test]
+fn new_cluster_stays_in_service_until_the_old_one_is_healthy() {
+    let settings = settings();
+    let mut model = Model::new(&settings, &web(), None);
+    for (before, step) in [(100, 1), (0, 0)] {
+        real(&mut model, &settings, MigrationGoal::Share(before)).unwrap();
+        for percent in [0, 0, 100] {
+            let mut world = Distorted(&mut model, Distortion::OldIsGone);
+            migrate(&mut world, &settings, MigrationGoal::Share(percent), false).unwrap_err();
+            let share = model.recorded_share();
+            assert_eq!((share.percent, share.step), (0, step));
+        }
+    }
+}
+
+#[test]
+fn resumed_switchover_does_not_reopen_the_source_while_the_target_is_unknown() {
+    let (settings, back) = (settings(), MigrationGoal::Data(Old));
+    for promoted in [Old, New] {
+        let mut model = Model::new(&settings, &[], None);
+        real(&mut model, &settings, MigrationGoal::Data(New)).unwrap();
+        let stop = model
+            .steps
+            .iter()
+            .position(|it| it.1.starts_with("run stopWrites"));
+        model.planned = Some((model.steps.len() + stop.unwrap(), Fault::KilledAfter));
+        real(&mut model, &settings, back).unwrap_err();
+        model.sleep(RESTART);
+        let database = model.databases.get_mut("orders").unwrap();
+        assert!(!database.is_writable(New));
+        // The operator ends the pause on one side, and then asks for the data to stay in the new cluster.
+        database.execute(DataCommand::Promote, promoted);
+        let mut world = Distorted(&mut model, Distortion::OldIsGone);
+        migrate(&mut world, &settings, MigrationGoal::Data(New), false).unwrap_err();
+        assert_eq!(model.violation, None);
+        let has_ended = model.journal().last().unwrap().phase == SwitchoverPhase::Abandoned;
+        assert_eq!(has_ended, promoted == New);
     }
 }
 

@@ -58,7 +58,7 @@ pub(super) fn route(text: &mut String, name: &str, forward: &ForwardedPort, old:
     acl new_is_up nbsrv({name}) gt 0
     use_backend {name} if new_is_up {{ {number},sub(sess.share) -m int lt 0 }}
     use_backend {name}_old if {{ nbsrv({name}_old) gt 0 }}
-    use_backend {name} if new_is_up {{ var(sess.share) -m int gt 0 }}
+    use_backend {name} if new_is_up {{ str(step),map_str_int({SHARE_MAP},0) -m int gt 0 }}
     default_backend {name}_{last}
 "
     );

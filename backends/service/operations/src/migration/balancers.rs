@@ -9,6 +9,7 @@ use quorate_model::call::ApiError;
 use quorate_model::resource::ResourceId;
 use quorate_model::traffic::BalancerTraffic;
 use quorate_reconcile::migration::{BalancerCall, BalancerResponses};
+use std::cell::Cell;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
@@ -16,10 +17,13 @@ use tokio::time::timeout;
 
 /// How long a load balancer can take to respond. The others do not wait for it.
 const LIMIT: Duration = Duration::from_secs(5);
+/// The limit of the first call, which includes the login. A jump host or a hardware key can make that slow.
+const FIRST_LIMIT: Duration = Duration::from_secs(25);
 
 pub(super) struct Balancers {
     hosts: Arc<MachineAdapter>,
     machines: Vec<ResourceId>,
+    limit: Cell<Duration>,
 }
 
 /// The pools that have a listener with `oldCluster`.
@@ -45,17 +49,22 @@ impl Balancers {
                        and run `quorate apply`";
             return Err(OperationError::Failed(why.into()));
         }
-        Ok(Self { hosts, machines })
+        Ok(Self {
+            hosts,
+            machines,
+            limit: Cell::new(FIRST_LIMIT),
+        })
     }
 
     pub(super) async fn call(&self, call: BalancerCall) -> BalancerResponses {
+        let limit = self.limit.replace(LIMIT);
         let mut tasks = JoinSet::new();
         for machine in &self.machines {
             let (hosts, machine) = (Arc::clone(&self.hosts), machine.clone());
             tasks.spawn(async move {
-                let response = match timeout(LIMIT, call_one(&hosts, &machine, call)).await {
+                let response = match timeout(limit, call_one(&hosts, &machine, call)).await {
                     Ok(response) => response.map_err(|error| error.detail),
-                    Err(_) => Err(format!("no response within {}s", LIMIT.as_secs())),
+                    Err(_) => Err(format!("no response within {}s", limit.as_secs())),
                 };
                 (machine.to_string(), response)
             });

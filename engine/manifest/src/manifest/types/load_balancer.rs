@@ -58,6 +58,7 @@ pub struct LbRole {
     /// The cluster that you are migrating from. It gets all new connections until you move them with
     /// `quorate traffic shift`, and whenever this cluster has no healthy backend. You can remove the
     /// field only at a share of 100%. Requires a TCP listener of the kind `ingress` without `service`.
+    /// All listeners have the same share, so one that gets this field after a shift starts at that share.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_cluster: Option<OldCluster>,
 }

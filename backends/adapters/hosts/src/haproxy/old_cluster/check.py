@@ -51,7 +51,14 @@ def resolve(server):
         server.sendto(header + question + b"".join(found), client)
 
 
+def without_waits(text):
+    """Shortens the intervals of checks and lookups, and accepts the first failed check of the old cluster as final."""
+    text = re.sub(r"(inter|timeout resolve|hold obsolete) \d+m?s", r"\1 300ms", text)
+    return text.replace("*L[47]OK*) break", "*L[47]OK* | *L7STS*) break")
+
+
 def confined(text):
+    text = without_waits(text)
     text = re.sub("/etc/(quorate|needrestart)|/var/lib/quorate", sandbox, text).replace("/run/quorate-", f"{sandbox}/")
     text = re.sub(r"    bind \[::\]:.*\n", "", text).replace("bind 0.0.0.0", f"bind {IP}")
     return text.replace("/run/systemd", sandbox).replace("parse-resolv-conf", f"nameserver test {IP}:7053")
@@ -98,7 +105,7 @@ def until(observe, expected):
     deadline = time.monotonic() + 60
     while (found := observe()) != expected:
         assert time.monotonic() < deadline, (found, expected)
-        time.sleep(1)
+        time.sleep(0.3)
 
 
 def check_adding():
@@ -119,7 +126,7 @@ def check_shares():
     shift("5 2 60")
     assert ("new", "old") not in zip(before, sides(7002))
     assert shift("5 1 30") == "5 2 60"
-    assert shift("1 0 0", override="yes") == shift("5 3 100") == "6 0 0"
+    assert shift("1 0 0", override="yes") == shift("5 3 100") == "6 1 0"
     install(SHIFTING, share="5 3 100")
     assert set(sides()) == {"old"}
     assert "still gets 100%" in install(DIRECT, 65)
@@ -128,10 +135,12 @@ def check_shares():
 def check_health():
     healthy.remove("old")
     until(traffic, "0 1 0 1 1 0")
-    assert set(sides()) == {"old"}
-    shift("7 0 1")
+    shift("7 0 0")
+    assert shift("1 0 0", override="yes") == "8 0 0" and set(sides()) == {"old"}
+    shift("8 1 1")
     assert set(sides()) == {"new"}
-    shift("7 1 100")
+    assert shift("1 0 0", override="yes") == "9 1 0" and set(sides()) == {"new"}
+    shift("9 2 100")
     healthy.symmetric_difference_update({"old", "new"})
     until(traffic, "1 1 0 0 1 0")
     assert ask(kept := connect()) == "old"
@@ -142,7 +151,7 @@ def check_health():
 
 
 def check_names():
-    shift("8 0 0")
+    shift("10 0 0")
     until(lambda: set(sides(7003, 8)), {"old", SECOND})
     records[:] = [SECOND, THIRD]
     until(lambda: set(sides(7003, 8)), {SECOND, THIRD})
@@ -154,7 +163,7 @@ def check_connections():
     install(SHIFTING + "# A reload.")
     assert ask(current := connect()) == "old"
     assert traffic(end="old") == "1 1 2 1 1 0"
-    shift("9 0 100")
+    shift("11 1 100")
     assert ask(new := connect()) == "new"
     left = traffic(end="old")
     assert (ask(current), ask(new)) == ("", "new")
@@ -166,7 +175,7 @@ def check_connections():
 def check_restart_and_removal():
     os.kill(int(Path(sandbox, "balancer.pid").read_text()), 15)
     until(lambda: socket.socket().connect_ex((IP, 7001)) == 0, False)
-    assert "when it starts" in run("set_share", 1, share="9 1 100", override="")
+    assert "when it starts" in run("set_share", 1, share="11 2 100", override="")
     install(SHIFTING)
     assert set(sides()) == {"new"}
     install(DIRECT)
