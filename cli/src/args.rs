@@ -28,6 +28,8 @@ mod installed;
 mod live;
 #[cfg(feature = "live")]
 mod mesh;
+#[cfg(all(feature = "live", feature = "reports"))]
+mod migration;
 #[cfg(feature = "live")]
 mod providers;
 #[cfg(feature = "live")]
@@ -83,6 +85,10 @@ pub(crate) use live::{FailoverCommand, LiveCommand, StandbyArgs};
 pub(crate) use live::{TrafficArgs, TrafficCommand};
 #[cfg(feature = "live")]
 pub(crate) use mesh::{MeshCommand, MeshRotateArgs, MeshRunArgs};
+#[cfg(all(feature = "live", feature = "reports"))]
+pub(crate) use migration::{
+    MigrationArgs, ShiftArgs, SwitchoverArgs, SwitchoverTarget, TrafficStatusArgs,
+};
 #[cfg(feature = "live")]
 pub(crate) use providers::{ProvidersArgs, ProvidersCommand, ProvidersTestArgs};
 #[cfg(feature = "live")]

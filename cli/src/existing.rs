@@ -37,6 +37,10 @@ fn judge(args: &ChaosArgs, source: &Source) -> Result<Exit, Exit> {
         ("--advice", args.advice),
         #[cfg(feature = "reports")]
         ("--base", args.base.is_some()),
+        #[cfg(feature = "reports")]
+        ("--currency", args.terms.currency.is_some()),
+        #[cfg(feature = "reports")]
+        ("--waive-egress", !args.terms.waive_egress.is_empty()),
         ("--write", args.write.is_some()),
         ("--cluster", args.cluster.is_some()),
         ("--world", args.world != ScenarioWorld::Model),

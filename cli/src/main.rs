@@ -45,6 +45,7 @@ mod printing;
 mod read_manifest;
 #[cfg(all(test, feature = "live"))]
 mod reference;
+mod rehearsal;
 mod render;
 mod replay;
 #[cfg(feature = "reports")]
@@ -125,6 +126,7 @@ fn run(line: CommandLine) -> Exit {
         Command::Plan(args) => plan::run(&args),
         #[cfg(feature = "live")]
         Command::Live(command) => live::run(&command),
+        Command::Chaos(args) if args.migration => rehearsal::run(&args),
         Command::Chaos(args) => existing::chaos(&args).unwrap_or_else(|| chaos::run(&args)),
         Command::Replay(args) => replay::run(&args),
         #[cfg(feature = "reports")]

@@ -41,6 +41,16 @@ pub(crate) struct ChaosArgs {
         ]
     )]
     pub(crate) write: Option<PathBuf>,
+    /// Rehearse the manifest's migration from another cluster, with a failure at each step
+    #[arg(
+        long,
+        conflicts_with_all = [
+            "failures", "write", "world", "seeds", "seed", "jobs", "json", "junit", "html", "md",
+            "sarif", "GateArgs", "ExistingArgs", "SearchArgs", "ShardArgs",
+        ]
+    )]
+    #[cfg_attr(feature = "reports", arg(conflicts_with_all = ["advice", "write_advice", "base"]))]
+    pub(crate) migration: bool,
     /// Name of the cluster, if a manifest describes several
     #[arg(long, value_name = "NAME")]
     pub(crate) cluster: Option<String>,

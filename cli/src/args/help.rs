@@ -34,7 +34,7 @@ const EXISTING: &str =
 const OBJECTIVES: &str = "survive rto min-available strict-budgets lost-nodes requirements ignore";
 
 /// A command, a heading, and its flags. Other flags are listed under "Options".
-const FLAGS: [(&str, &str, &str); 19] = [
+const FLAGS: [(&str, &str, &str); 20] = [
     (
         "init",
         "Providers",
@@ -72,6 +72,7 @@ const FLAGS: [(&str, &str, &str); 19] = [
         "Changes",
         "change seeds fail-on-irreversible comment",
     ),
+    ("report", "Exit plans", "move copy-rate overlap"),
     ("report", "Advice", "advice write-advice provider"),
     ("report", "Output", "full section html md json csv"),
     ("report", "Existing clusters", EXISTING),

@@ -29,6 +29,7 @@ mod logins;
 mod machine_types;
 mod maintenance;
 mod mesh;
+mod migration;
 mod mtu;
 mod name_servers;
 mod names;
@@ -307,6 +308,9 @@ pub const CODES: &[&str] = &[
     // maintenance
     "maintenance-window-length",
     "maintenance-day-twice",
+    // migration
+    "migration-invalid",
+    "migration-without-way-back",
     // workloads
     "budget-exceeds-replicas",
     "budget-blocks-drains",
@@ -383,6 +387,7 @@ pub fn validate(manifest: &Manifest) -> Vec<Finding> {
         repair::validate,
         addons::validate,
         maintenance::validate,
+        migration::validate,
         workloads::validate,
     ];
     let mut found = Vec::new();

@@ -188,6 +188,7 @@ pub(super) fn all_cases() -> Vec<RuleCase> {
         super::repair::tests::cases(),
         super::addons::tests::cases(),
         super::maintenance::tests::cases(),
+        super::migration::tests::cases(),
         super::spreads::tests::cases(),
         super::preferences::tests::cases(),
         super::needs::tests::cases(),

@@ -21,6 +21,7 @@ mod notes;
 mod options;
 mod overlay;
 mod pending;
+mod portable;
 mod result;
 mod upgrade;
 mod volumes;
@@ -42,6 +43,7 @@ pub use fixes::{Fix, Patch, fixes};
 pub use model::owners;
 pub use options::LossOptions;
 pub use overlay::{Overlaid, overlay};
+pub use portable::{GPU, NodeGroup, PortableWorkloads};
 pub use result::{
     Assessment, BlockedDrain, Hit, LossResult, LossVerdict, LostNodes, NodePlace, NotUnderstood,
     OtherResult, WaitingPods,

@@ -26,5 +26,6 @@ pub mod reliability;
 pub mod report;
 pub mod review;
 pub mod simulated_losses;
+pub mod sizing;
 pub mod suite_check;
 mod unknowns;

@@ -7,7 +7,9 @@
 //! `missing` (their names), `section`.
 
 mod bill;
+mod copy;
 mod disks;
+mod existing;
 mod flows;
 mod missing;
 mod month;
@@ -21,7 +23,9 @@ mod unpriced;
 mod workload_traffic;
 mod zone;
 
+pub(crate) use copy::copy_price;
 pub use disks::{PoolDisk, pool_disks};
+pub(crate) use existing::{cloud_of, existing_month};
 pub(crate) use missing::missing_in_either;
 pub use missing::missing_sentence;
 pub(crate) use month::normal_month;

@@ -8,7 +8,7 @@ mod summary;
 use crate::advice::{self, Advice, advice};
 use crate::availability::{self, Availability, availability};
 use crate::capacity::{Capacity, capacity};
-use crate::change::{ChangeForecast, design_after};
+use crate::change::design_after;
 use crate::data::{DataDate, PlanningData};
 use crate::design::Design;
 use crate::distance::{DistanceCosts, distance};
@@ -78,28 +78,6 @@ pub struct PlanningReport {
     map: Vec<MapPlace>,
     #[serde(skip)]
     manifest: Arc<Manifest>,
-}
-
-/// The output of `quorate report --json`.
-#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
-#[schemars(rename = "Document")]
-pub struct ReportDocument {
-    /// The version of Quorate.
-    pub version: String,
-    /// One for each manifest, in the order of the command line.
-    pub reports: Vec<PlanningReport>,
-    /// The change from the first manifest to the second, if it was asked for.
-    pub change: Option<ChangeForecast>,
-}
-
-/// The JSON Schema of a [`ReportDocument`].
-#[must_use]
-pub fn schema() -> serde_json::Value {
-    let mut schema = schemars::schema_for!(ReportDocument);
-    let id = "https://quorate.dev/schema/v1/report.json";
-    schema.insert("$id".to_owned(), id.into());
-    schema.insert("title".to_owned(), "Quorate planning report".into());
-    schema.into()
 }
 
 /// Makes a report.

@@ -37,6 +37,7 @@ mod signing_request;
 mod ssh;
 mod standby;
 mod support;
+mod traffic;
 mod trial;
 mod upload;
 mod upload_order;
@@ -72,6 +73,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
+use traffic::known_shares::KnownShares;
 
 /// Long enough for packages from a slow mirror.
 const PREPARE_LIMIT: Duration = Duration::from_secs(600);
@@ -123,6 +125,8 @@ pub struct MachineAdapter<R = SshRunner> {
     ceph_pools: Vec<String>,
     standbys: Option<StandbySetup>,
     host_settings: Option<HostSettingsSource>,
+    host_keys: Arc<dyn HostKeyStore>,
+    shares: KnownShares,
 }
 
 impl MachineAdapter {
@@ -142,7 +146,7 @@ impl MachineAdapter {
 }
 
 impl<R: JobRunner> MachineAdapter<R> {
-    /// An adapter with another way to run jobs. Host keys, parallelism and time limits of
+    /// An adapter with another way to run jobs. The parallelism and the time limits of
     /// `settings` are not used then.
     pub fn with_runner(runner: R, settings: MachineSettings) -> Self {
         let distribution = match &settings.packages {
@@ -157,6 +161,8 @@ impl<R: JobRunner> MachineAdapter<R> {
             ceph_pools: Vec::new(),
             standbys: None,
             host_settings: None,
+            host_keys: settings.host_keys,
+            shares: KnownShares::default(),
             runner,
             cluster: settings.cluster,
             uid: settings.uid,
@@ -214,6 +220,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             serial: call.serial,
             ..self.machine(&machine, &call.addresses)?
         };
+        self.shares.forget_replaced(&machine, &at.destination);
         match call.verb {
             Verb::Probe => {
                 let parts = [
@@ -233,6 +240,7 @@ impl<R: JobRunner> MachineAdapter<R> {
                 let output = at.run(job).await?;
                 let mut report = probe::parse_probe(&output.stdout, &at.owner);
                 if report.marked {
+                    self.shares.observe(&at, &output.stdout, &mut report);
                     let now = SystemTime::now();
                     report.certificates = certificates::parse_certificates(&output.stdout, now);
                     report.kubelet_certificate = certificates::kubelet_age(&output.stdout, now);

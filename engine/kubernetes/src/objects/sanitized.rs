@@ -27,9 +27,15 @@ impl Objects {
     /// No objects yet. Those that are read from now on are kept for [`Self::sanitized`].
     #[must_use]
     pub fn sanitizing() -> Self {
+        Self::default().also_sanitizing()
+    }
+
+    /// Like [`Self::sanitizing`], for a reader that also collects something else.
+    #[must_use]
+    pub fn also_sanitizing(self) -> Self {
         Self {
             kept: Some(String::new()),
-            ..Self::default()
+            ..self
         }
     }
 

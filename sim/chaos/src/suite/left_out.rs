@@ -42,7 +42,7 @@ pub fn left_out(manifest: &Arc<Manifest>) -> Vec<String> {
         ),
         (
             "provider-left",
-            "moving all machines to a second account",
+            "leaving a provider",
             why(|_| true, of_provider),
         ),
         (

@@ -4,6 +4,7 @@
 use super::adapters::{OpenedAdapters, abandoned_providers, open_adapters};
 use super::{Logins, problem, ssh_access};
 use crate::former_manifests::{abandoned_records, former_manifests, former_records};
+use crate::migration_record::share_reader;
 use quorate_adapter_contract::PreflightProblem;
 use quorate_hosts::{
     HostSettingsSource, MachineAdapter, MachineSettings, SshTimeouts, StandbySetup, expanded,
@@ -81,7 +82,7 @@ impl OpenedProviders {
             manifest.spec.storage.as_ref().map(|it| it.engine) == Some(StorageEngine::RookCeph);
         let pools = manifest.spec.node_pools.iter();
         let mounting = pools.filter(|pool| has_ceph && pool.roles.contains(&Role::Worker));
-        let hosts = hosts
+        let hosts = with_shares(hosts, manifest, store)
             .with_ceph_pools(mounting.map(|pool| pool.name.to_string()).collect())
             .with_standbys(store.and_then(|store| standby_setup(manifest, store)))
             .with_host_settings(HostSettingsSource {
@@ -103,6 +104,21 @@ impl OpenedProviders {
             uid,
         })
     }
+}
+
+/// Lets the adapter read the recorded traffic share during a migration.
+fn with_shares(
+    hosts: MachineAdapter,
+    manifest: &Manifest,
+    store: Option<&StateStore>,
+) -> MachineAdapter {
+    let mut listeners = manifest.spec.load_balancers.iter().flat_map(|it| &it.roles);
+    let is_migrating = listeners.any(|it| it.old_cluster.is_some());
+    let Some(store) = store.filter(|_| is_migrating) else {
+        return hosts;
+    };
+    let is_service = matches!(store.command(), LockHolder::SERVICE | LockHolder::STANDBY);
+    hosts.with_shares(is_service, share_reader(store))
 }
 
 /// None if the manifest has no standbys, or the state is in no bucket.
