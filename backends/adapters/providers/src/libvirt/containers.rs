@@ -234,11 +234,14 @@ impl ContainerHost {
         let Some(domain) = found else {
             return Ok(());
         };
-        // libvirt gives up if a pod's control group disappears while it kills the processes.
-        let stopped = match session.destroy_domain(&domain).await {
-            Err(_) => session.destroy_domain(&domain).await,
-            stopped => stopped,
-        };
+        // libvirt gives up if the processes take long to exit, or if a pod's control group disappears meanwhile.
+        let mut stopped = Ok(());
+        for _ in 0..5 {
+            stopped = session.destroy_domain(&domain).await;
+            if stopped.is_ok() {
+                break;
+            }
+        }
         stopped.map_err(error_while(&doing))?;
         let gone = session.undefine_domain(&domain, 0).await;
         gone.map_err(error_while(&doing))

@@ -53,7 +53,7 @@ fn machine_that_was_stopped_at_the_adoption_is_started() {
     cluster.resources.get_mut(&machine).unwrap().state = MachineState::Stopped;
     cluster.journal.truncate(1);
     let (engine, _) = cluster.run(&manifest, Mode::Observe, None);
-    cluster.journal.extend(engine.adopted_entries());
+    cluster.journal.extend(engine.adopted_entries(Some(1)));
     cluster.run(&manifest, Mode::Apply, None);
     let changes = cluster.mutations();
     assert!(
