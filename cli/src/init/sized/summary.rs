@@ -91,12 +91,18 @@ fn limits(cluster: &StarterCluster, manifest: &Manifest, full: bool) -> Vec<Stri
     if spec.moves_volumes_by_force() {
         lines.push("Failover is off, so volumes move without fencing, and a network partition can lose writes.".to_owned());
     }
-    if cluster.survives() != Some("provider") || cluster.load_balancers == 0 {
+    if cluster.survives() != Some("provider") {
         lines.extend(
             cluster
                 .promise()
                 .into_iter()
                 .skip(usize::from(cluster.survives().is_some())),
+        );
+    }
+    if cluster.load_balancers == 0 {
+        lines.push("Use --zone to add load balancers. Without them, you cannot shift traffic to the cluster,".to_owned());
+        lines.push(
+            "and `quorate chaos` does not require it to survive the loss of a provider.".to_owned(),
         );
     }
     let unsized_disks = workers(manifest)

@@ -9,8 +9,11 @@ use serde_json::{Value, json};
 
 /// Returns the files and the worker pools.
 fn design(dump: &str, flags: &str) -> (StarterFiles, Vec<NodePool>) {
-    let line =
-        format!("quorate init --from dump --provider hetzner,aws,gcp --zone example.com {flags}");
+    design_with(dump, &format!("--zone example.com {flags}"))
+}
+
+fn design_with(dump: &str, flags: &str) -> (StarterFiles, Vec<NodePool>) {
+    let line = format!("quorate init --from dump --provider hetzner,aws,gcp {flags}");
     let Command::Init(args) = CommandLine::parse_from(line.split_whitespace()).command else {
         panic!("it is init");
     };
@@ -143,4 +146,20 @@ fn workloads_that_more_nodes_do_not_help_are_named() {
         "No node can run them (`quorate check` says why): default/huge.",
     );
     assert_eq!(files.exit, Exit::Failed);
+}
+
+#[test]
+fn webhook_that_can_block_itself_changes_the_verdict() {
+    let dump = include_str!("../../../../scenarios/dumps/shop.yaml");
+    let files = design(dump, "").0;
+    says(&files, "but 1 workload may lack pods");
+    says(&files, "(exempt their namespace): policy/admission.");
+    assert!(!files.summary.contains("--zone"));
+}
+
+#[test]
+fn design_without_load_balancers_says_what_it_lacks() {
+    let files = design_with(&list(&[web(2, json!({}))]), "").0;
+    assert!(!files.manifest.contains("resilience:"));
+    says(&files, "Use --zone to add load balancers.");
 }

@@ -16,7 +16,7 @@ pub struct SizingVerdict {
     pub pods: u64,
     /// The workloads with a pod that cannot run even without a failure.
     pub unplaced: BTreeSet<String>,
-    /// The other workloads with a pod that does not run after some loss.
+    /// The other workloads with a pod that may not run after some loss.
     pub reduced: BTreeSet<String>,
     /// What is wrong with workloads and what helps, in the order of severity.
     pub risks: Vec<(&'static str, BTreeSet<String>)>,
@@ -28,9 +28,9 @@ const RISKS: [&str; 7] = [
     "No node can run them (`quorate check` says why)",
     "Down with their node, as one replica with a volume (add a standby)",
     "Down after a loss (`quorate chaos` says why)",
-    "Their own webhook can block their replacement (exempt their namespace)",
-    "Their PodDisruptionBudget blocks drains (add a replica)",
-    "One loss can take too many of their pods (add a topology spread constraint)",
+    "Webhooks that can block their own new pods (exempt their namespace)",
+    "Workloads whose PodDisruptionBudget blocks upgrades (add a replica)",
+    "Workloads that can lose too many pods at once (add a topology spread constraint)",
     "Some pods wait after a loss (`quorate report` says how many)",
 ];
 
@@ -74,7 +74,7 @@ impl SizingVerdict {
             }
             if is_unplaced {
                 unplaced.insert(name);
-            } else if is_reduced {
+            } else if is_reduced || can_block_itself(workload, survive) {
                 reduced.insert(name);
             }
             pods += u64::from(replicas);
