@@ -12,6 +12,8 @@ spec:
   nodePools:
     - { name: control-hetzner, $patch: delete }
     - { name: control-aws, $patch: delete }
+    # The simulated AWS API has only a few instance types. This one has the size of the cheapest.
+    - { name: workers-aws, machineType: c6i.large }
   # Longhorn does not run in containers.
   storage: null
   failover: null

@@ -55,6 +55,7 @@ step_design() {
   rm -f "$READER"/design*.yaml
   check "a design from the dump" guide 'quorate init' && check "the manifest of the migration" guide 'cat >shop.yaml' || return
   check "the rehearsal and the exit plan" guide 'quorate chaos'
+  check "the exit plan has the rehearsal" grep --quiet 'The move passes its simulated rehearsal' "$READER/exit-plan.html"
   check "lab: the design is adapted to containers on one host" adapt_design
 }
 
