@@ -52,11 +52,13 @@ pub(super) fn route(text: &mut String, name: &str, forward: &ForwardedPort, old:
     };
     // If no server passes the HTTP check, the old cluster may still serve some requests.
     let last = old.health_path.as_ref().map_or("old", |_| "old_tcp");
+    // A process that stops for a reload counts no servers, but still routes the connections that it has accepted.
     *text += &format!(
         "    # old-cluster {role} {name} {port} {target} {old_port}
     tcp-request session set-var(sess.share) str(percent),map_str_int({SHARE_MAP},0)
     acl new_is_up nbsrv({name}) gt 0
-    use_backend {name} if new_is_up {{ {number},sub(sess.share) -m int lt 0 }}
+    acl in_share {number},sub(sess.share) -m int lt 0
+    use_backend {name} if !{{ stopping }} new_is_up in_share || {{ stopping }} in_share
     use_backend {name}_old if {{ nbsrv({name}_old) gt 0 }}
     use_backend {name} if new_is_up {{ str(step),map_str_int({SHARE_MAP},0) -m int gt 0 }}
     default_backend {name}_{last}

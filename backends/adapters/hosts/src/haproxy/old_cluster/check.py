@@ -172,6 +172,15 @@ def check_connections():
     assert left == f"1 1 {int(ask(former) == 'old')} 1 1 1", left
 
 
+def check_reload():
+    """A connection is accepted before a reload and routed after it, because the frontend waits for its first byte."""
+    wait = "    tcp-request inspect-delay 1m\n    tcp-request content accept if { req.len gt 0 }\n"
+    install(SHIFTING.replace("    acl new_is_up", wait + "    acl new_is_up"))
+    accepted = connect()
+    install(SHIFTING)
+    assert ask(accepted) == "new"
+
+
 def check_restart_and_removal():
     os.kill(int(Path(sandbox, "balancer.pid").read_text()), 15)
     until(lambda: socket.socket().connect_ex((IP, 7001)) == 0, False)
@@ -199,7 +208,7 @@ with tempfile.TemporaryDirectory() as sandbox:
     # A fixed first address takes the place of this computer's resolver.
     SHIFTING = SHIFTING.replace("init-addr libc", f"init-addr {IP}")
     try:
-        for check in (check_adding, check_shares, check_health, check_names, check_connections, check_restart_and_removal):
+        for check in (check_adding, check_shares, check_health, check_names, check_connections, check_reload, check_restart_and_removal):
             check()
     finally:
         run("remove_haproxy")
