@@ -2,6 +2,7 @@
 # After access.sh, set_access.sh, other_firewalls.sh and other_cluster.sh. Prints its public key.
 # Q_OWNER; Q_PRINT; Q_ADDRESS; Q_PORT; Q_MTU;
 # Q_UP: the script for boots; Q_AGENT: sha256 of the agent's binary, or empty where there is none.
+# Q_AGENT_VERIFIED: set if the upload has just verified that checksum.
 
 check_prepared
 # A machine that becomes no node can share the mesh with another cluster, but not a packet filter.
@@ -32,7 +33,7 @@ fi
 if [ $plane = agent ]; then
     [ -n "$Q_AGENT" ] || fail 65 "this kernel has no WireGuard, and there is no mesh agent to upload"
     [ -c /dev/net/tun ] || fail 65 "this kernel has neither WireGuard nor /dev/net/tun for the mesh agent"
-    if [ ! -x "$agent" ] || [ "$(sha256 <"$agent")" != "$Q_AGENT" ]; then
+    if [ ! -x "$agent" ] || { [ -z "${Q_AGENT_VERIFIED:-}" ] && [ "$(sha256 <"$agent")" != "$Q_AGENT" ]; }; then
         echo "wants agent"
         exit 0
     fi

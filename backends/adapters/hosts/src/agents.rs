@@ -137,6 +137,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         at.run(upload.with("Q_AGENT", digest).with("Q_TO", file.to_owned()))
             .await?;
         drop(turn);
+        let job = job.with("Q_AGENT_VERIFIED", "yes".to_owned());
         at.run_with_packages(job).await
     }
 }

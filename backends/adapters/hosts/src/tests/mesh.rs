@@ -33,6 +33,8 @@ async fn call_uploads_the_mesh_agent_once() {
         .collect();
     let make = ("set up the mesh peer", false);
     assert_eq!(titles, [make, ("upload the mesh agent", true), make]);
+    assert_eq!(argument(&asked[0], "Q_AGENT_VERIFIED"), None);
+    assert_eq!(argument(&asked[2], "Q_AGENT_VERIFIED"), Some("yes"));
     // FIPS 180-2, appendix B.1.
     let digest = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
     assert!(
