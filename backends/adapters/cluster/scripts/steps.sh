@@ -99,7 +99,9 @@ logged() {
 api() {
     kubeconfig=$1 server=$2
     shift 2
-    kubectl --kubeconfig "$kubeconfig" ${server:+--server "$server"} "$@"
+    # kubectl starts faster with fewer garbage collections. Lists of all namespaces would need too much memory then.
+    case " $* " in *" --all-namespaces "* | *" replace "*) heap_growth=100 ;; *) heap_growth=400 ;; esac
+    GOGC=$heap_growth kubectl --kubeconfig "$kubeconfig" ${server:+--server "$server"} "$@"
 }
 
 # metric NAME KUBECONFIG SERVER: prints its lines. The others have megabytes.
