@@ -19,10 +19,11 @@ impl StarterCluster {
             let _ = writeln!(out, "# {line}");
         }
         let addons = self.addons();
-        let (addresses, prefix) = if self.workers > 100 {
-            (4_094, 20)
+        // Each address of the mesh needs a /24 network of the pod range.
+        let (addresses, prefix, pods) = if self.workers > 100 {
+            (4_094, 20, "\n    podCidr: 10.240.0.0/12")
         } else {
-            (254, 24)
+            (254, 24, "")
         };
         let _ = write!(
             out,
@@ -38,7 +39,7 @@ spec:
   kubernetes:
     version: {}
     # Pods communicate over the mesh, without an add-on.
-    cni: {{ name: bridge }}
+    cni: {{ name: bridge }}{pods}
     networkPolicy: {{}}   # enforces NetworkPolicies; remove it if you choose `calico` or `cilium`
 {addons}
   # Addresses for {addresses} machines. You can enlarge this range later if its first address stays the same.

@@ -40,6 +40,16 @@ fn checked(flags: &str) -> (Manifest, Vec<&'static str>) {
 }
 
 #[test]
+fn cluster_with_more_than_100_workers_has_enough_pod_networks() {
+    let mut cluster = asked("--provider hetzner,aws,gcp", &[]).0.unwrap();
+    cluster.workers = 101;
+    let loaded = manifest::load(cluster.text().as_bytes(), None);
+    let mut errors = quorate_validate::validate(&loaded.manifest.unwrap());
+    errors.retain(|it| it.severity == Severity::Error);
+    assert!(errors.is_empty(), "{errors:#?}");
+}
+
+#[test]
 fn answers_fill_in_what_flags_leave_out() {
     let flags = "--provider aws,hetzner --region nbg1,eu-west-1 --region hel1 --control-planes 3 \
         --workers 4 --size medium --zone example.org --dns-provider gcp";
