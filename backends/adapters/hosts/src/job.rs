@@ -3,11 +3,11 @@
 //! Makes the text for the shell. Does not know how that reaches a machine.
 
 use crate::destination::SshDestination;
+use crate::socket_directory;
 use quorate_model::call::ApiError;
 use quorate_model::resource::ResourceId;
 use std::future::Future;
 use std::net::SocketAddrV4;
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -170,10 +170,7 @@ impl SshTunnel {
     /// # Errors
     /// If the folder cannot be created.
     pub fn new() -> std::io::Result<Self> {
-        let folder = tempfile::Builder::new()
-            .prefix("quorate-tunnel-")
-            .permissions(std::fs::Permissions::from_mode(0o700))
-            .tempdir()?;
+        let folder = socket_directory::create("quorate-tunnel-")?;
         Ok(Self { folder })
     }
 

@@ -34,6 +34,7 @@ mod routes;
 mod rtt;
 mod scripts;
 mod signing_request;
+mod socket_directory;
 mod ssh;
 mod standby;
 mod support;

@@ -9,10 +9,10 @@ use super::master::{ConnectError, SHOWN_KEY, key_file, master_command};
 use crate::destination::{SshDestination, SshIdentity};
 use crate::host_keys::{self, AcceptedKeys};
 use crate::job::{JobOutput, MachineJob};
+use crate::socket_directory;
 use openssh::{Error, Session, Stdio};
 use quorate_model::resource::ResourceId;
 use std::net::{SocketAddr, SocketAddrV4};
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 use std::time::Duration;
@@ -74,11 +74,7 @@ impl SshConnection {
         fast_login: bool,
     ) -> Result<Self, ConnectError> {
         let here = |error: io::Error| ConnectError::Local(error.to_string());
-        let folder = tempfile::Builder::new()
-            .prefix("quorate-ssh-")
-            .permissions(fs::Permissions::from_mode(0o700))
-            .tempdir()
-            .map_err(here)?;
+        let folder = socket_directory::create("quorate-ssh-").map_err(here)?;
         let known = folder.path().join("known_hosts");
         let hosts = keys.known_hosts(machine).map_err(ConnectError::HostKey)?;
         fs::write(&known, hosts).map_err(here)?;
