@@ -2,6 +2,7 @@
 
 use crate::error::OperationError;
 use crate::messages::Messages;
+use crate::open_files;
 use nix::sys::signal::{SigSet, Signal};
 use quorate_driver::{StopRequests, process_signals};
 use std::sync::Once;
@@ -73,6 +74,7 @@ fn keep_ctrl_c_from_children() {
 /// A runtime whose child processes do not receive Ctrl-C.
 pub fn runtime() -> tokio::runtime::Runtime {
     keep_ctrl_c_from_children();
+    open_files::raise_limit();
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build();
@@ -85,6 +87,32 @@ mod tests {
     use std::process::Command;
 
     #[test]
+    fn operations_can_open_more_files_than_macos_allows_by_default() {
+        const CHILD: &str = "QUORATE_TEST_LOW_LIMIT";
+        if std::env::var_os(CHILD).is_some() {
+            let open = |_| std::fs::File::open("/dev/null").unwrap();
+            let files: Vec<_> = block_on(async { (0..500).map(open).collect() });
+            println!("opened {} files", files.len());
+            return;
+        }
+        // The limit applies to the whole process, so the test runs again in its own.
+        let output = Command::new("sh")
+            .args([
+                "-c",
+                r#"ulimit -S -n 256 && exec "$0" --nocapture can_open_more_files"#,
+            ])
+            .arg(std::env::current_exe().unwrap())
+            .env(CHILD, "yes")
+            .output()
+            .unwrap();
+        assert!(
+            String::from_utf8_lossy(&output.stdout).contains("opened 500 files"),
+            "{output:?}"
+        );
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
     fn children_do_not_receive_ctrl_c() {
         let shown = block_on(async {
             let child = || Command::new("cat").arg("/proc/self/status").output();

@@ -1,16 +1,19 @@
 //! The network of this machine.
-//!
-//! Datagrams are received by nix's `recvmmsg`, which rustix lacks, and sent by rustix's `sendmmsg`:
-//! to count the results of nix's own would read addresses that were never written.
 
-use super::datagrams::{BATCH, OutgoingDatagrams, ReceivedDatagrams};
+#[cfg(target_os = "linux")]
+mod batched;
+#[cfg(any(test, not(target_os = "linux")))]
+mod unbatched;
+
+#[cfg(target_os = "linux")]
+use batched::{receive, send};
+#[cfg(not(target_os = "linux"))]
+use unbatched::{receive, send};
+
+use super::datagrams::{OutgoingDatagrams, ReceivedDatagrams};
 use super::{DatagramSocket, NetworkStack, StreamListener};
-use nix::sys::socket::{MsgFlags, MultiHeaders, SockaddrIn, SockaddrIn6, SockaddrLike, recvmmsg};
-use rustix::net::{MMsgHdr, SendAncillaryBuffer, SendFlags, SocketAddrAny, sendmmsg};
-use std::cell::RefCell;
-use std::io::{self, IoSlice, IoSliceMut};
+use std::io;
 use std::net::{SocketAddr, UdpSocket};
-use std::os::fd::{AsRawFd as _, RawFd};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 use tokio::net::{TcpListener, TcpStream};
@@ -46,7 +49,7 @@ impl NetworkStack for KernelNetwork {
     }
 }
 
-/// A UDP socket of this machine. One system call receives or sends a batch of datagrams.
+/// A UDP socket of this machine. On Linux, one system call receives or sends a batch of datagrams.
 #[derive(Debug)]
 pub struct KernelUdpSocket {
     /// Nothing waits for room to send. If the runtime asked for that, each answer would wake it.
@@ -60,72 +63,14 @@ impl DatagramSocket for KernelUdpSocket {
     }
 
     fn try_receive(&self, into: &mut ReceivedDatagrams) -> io::Result<usize> {
-        let socket = self.socket.as_raw_fd();
-        self.socket.try_io(Interest::READABLE, |_| {
-            if self.ipv6 {
-                IPV6.with_borrow_mut(|headers| receive(socket, headers, into))
-            } else {
-                IPV4.with_borrow_mut(|headers| receive(socket, headers, into))
-            }
+        self.socket.try_io(Interest::READABLE, |socket| {
+            receive(socket, self.ipv6, into)
         })
     }
 
     fn try_send(&self, datagrams: &OutgoingDatagrams) {
-        let mut done = 0;
-        while done < datagrams.ends.len() {
-            match send(self.socket.get_ref(), datagrams, done) {
-                Ok(sent) => done += sent,
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
-                // Only the first has failed, for example because no route leads to its receiver.
-                Err(_) => done += 1,
-            }
-        }
+        send(self.socket.get_ref(), datagrams);
     }
-}
-
-thread_local! {
-    /// What the kernel writes about received datagrams. It cannot move between threads.
-    static IPV4: RefCell<MultiHeaders<SockaddrIn>> =
-        RefCell::new(MultiHeaders::preallocate(BATCH, None));
-    static IPV6: RefCell<MultiHeaders<SockaddrIn6>> =
-        RefCell::new(MultiHeaders::preallocate(BATCH, None));
-}
-
-fn receive<S>(
-    socket: RawFd,
-    headers: &mut MultiHeaders<S>,
-    into: &mut ReceivedDatagrams,
-) -> io::Result<usize>
-where
-    S: SockaddrLike + Copy + Into<SocketAddr>,
-{
-    let ReceivedDatagrams { bytes, room, heads } = into;
-    heads.clear();
-    let mut places = bytes.chunks_exact_mut(*room);
-    let mut buffers: [_; BATCH] = std::array::from_fn(|_| {
-        let place = places.next().expect("there is room for a batch");
-        [IoSliceMut::new(place)]
-    });
-    let received = recvmmsg(socket, headers, &mut buffers, MsgFlags::empty(), None)?;
-    heads.extend(received.map(|datagram| {
-        let from = datagram.address.expect("every datagram has a sender");
-        let from: SocketAddr = from.into();
-        (datagram.bytes, from)
-    }));
-    Ok(heads.len())
-}
-
-/// Sends datagrams from the one with this number on. Returns how many were sent: at least one.
-fn send(socket: &UdpSocket, datagrams: &OutgoingDatagrams, first: usize) -> io::Result<usize> {
-    let left = || datagrams.iter().skip(first);
-    let receivers: Vec<_> = left().map(|(_, to)| SocketAddrAny::from(to)).collect();
-    let buffers: Vec<_> = left().map(|(bytes, _)| [IoSlice::new(bytes)]).collect();
-    let mut controls: [_; BATCH] = std::array::from_fn(|_| SendAncillaryBuffer::default());
-    let parts = receivers.iter().zip(&buffers).zip(&mut controls);
-    let mut messages: Vec<_> = parts
-        .map(|((to, buffer), control)| MMsgHdr::new_with_addr(to, buffer, control))
-        .collect();
-    Ok(sendmmsg(socket, &mut messages, SendFlags::empty())?)
 }
 
 impl StreamListener for TcpListener {
@@ -142,7 +87,7 @@ impl StreamListener for TcpListener {
     }
 }
 
-/// Opens one socket for TCP, and several for UDP among which the kernel distributes clients.
+/// Opens one socket for TCP, and several for UDP among which Linux distributes clients. macOS uses only one of them.
 fn bind_sockets(
     listen: SocketAddr,
     workers: usize,

@@ -7,6 +7,7 @@
 //! The next command shows its plan within 30 s after a holder has died: it waits for [`TAKEOVER`], and
 //! observes the cluster, in which a silent machine costs 15 s. That leaves 3 s for its own requests.
 
+use nix::time::{ClockId, clock_gettime};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -30,10 +31,12 @@ pub(super) type Clock = Arc<dyn Fn() -> Duration + Send + Sync>;
 /// The time since this computer started, also while it was suspended: a laptop that wakes up must not
 /// continue where another process has taken over.
 pub(super) fn boot_clock() -> Clock {
-    Arc::new(|| {
-        let now = nix::time::clock_gettime(nix::time::ClockId::CLOCK_BOOTTIME);
-        Duration::from(now.expect("Linux has this clock"))
-    })
+    #[cfg(target_os = "linux")]
+    const CLOCK: ClockId = ClockId::CLOCK_BOOTTIME;
+    // On macOS, this clock continues during sleep. The clock of `Instant` does not.
+    #[cfg(target_os = "macos")]
+    const CLOCK: ClockId = ClockId::CLOCK_MONOTONIC;
+    Arc::new(|| Duration::from(clock_gettime(CLOCK).expect("the system has this clock")))
 }
 
 /// The right to act, for a while.

@@ -206,8 +206,8 @@ pub(super) fn require_private(dir: &Path) -> Result<(), StoreError> {
     if found.permissions().mode() & 0o022 != 0 {
         return Err(StoreError::TooOpen { path });
     }
-    // This directory belongs to the user of this process. Root may use the files of all.
-    let own = fs::metadata("/proc/self").map_or(0, |own| own.uid());
+    // Root may use the files of any user.
+    let own = nix::unistd::geteuid().as_raw();
     match own == 0 || [own, 0].contains(&found.uid()) {
         true => Ok(()),
         false => Err(StoreError::OtherOwner { path }),

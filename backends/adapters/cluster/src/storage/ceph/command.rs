@@ -70,6 +70,10 @@ impl CephResponse {
     /// Why Ceph says no, if it does.
     pub(super) fn refusal(&self) -> Option<String> {
         let why = match self.message.trim() {
+            // The code is an error number of Linux, which has another meaning on other systems.
+            "" if cfg!(not(target_os = "linux")) => {
+                &format!("Linux error {}", self.code.saturating_abs())
+            }
             "" => &std::io::Error::from_raw_os_error(self.code.saturating_abs()).to_string(),
             message => message,
         };

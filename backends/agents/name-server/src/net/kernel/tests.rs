@@ -1,6 +1,7 @@
 //! Batches of datagrams over loopback.
 
 use super::*;
+use crate::net::datagrams::BATCH;
 use std::net::UdpSocket as Client;
 use std::time::Duration;
 
@@ -34,6 +35,27 @@ async fn exchange(server: &KernelUdpSocket, client: &Client) -> Vec<(Vec<u8>, So
         all.extend(datagrams.map(|(bytes, from)| (bytes.to_vec(), from)));
     }
     all
+}
+
+#[test]
+fn unbatched_socket_truncates_datagrams_and_continues_after_a_failed_send() {
+    let any: SocketAddr = "127.0.0.1:0".parse().unwrap();
+    let socket = UdpSocket::bind(any).unwrap();
+    socket.set_read_timeout(Some(SOON)).unwrap();
+    let address = socket.local_addr().unwrap();
+    let mut outgoing = OutgoingDatagrams::default();
+    for (receiver, text) in [(address, "too long"), (any, "lost"), (address, "ok")] {
+        outgoing.add(receiver, |bytes| bytes.extend(text.bytes()));
+    }
+    unbatched::send(&socket, &outgoing);
+    let mut received = ReceivedDatagrams::new(ROOM);
+    for text in ["too ", "ok"] {
+        unbatched::receive(&socket, false, &mut received).unwrap();
+        assert_eq!(
+            Vec::from_iter(received.iter()),
+            [(text.as_bytes(), address)]
+        );
+    }
 }
 
 #[tokio::test]
