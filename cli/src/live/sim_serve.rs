@@ -16,6 +16,12 @@ use tokio::runtime::Builder;
 
 /// Serves until a signal stops it.
 pub(crate) fn run(args: &SimServeArgs) -> Exit {
+    if cfg!(not(target_os = "linux")) && args.machines.is_some() {
+        terminal::error(
+            "`--machines` needs Linux. Omit it and `--image` to simulate only the cloud's API.",
+        );
+        return Exit::Failed;
+    }
     let faults = match args.faults.as_deref().map(input::faults) {
         None => Vec::new(),
         Some(Ok(faults)) => faults,

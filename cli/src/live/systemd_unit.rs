@@ -8,6 +8,12 @@ use std::path::Path;
 /// Prints a unit that runs this program with these arguments. `service` has more lines for its
 /// section `[Service]`.
 pub(crate) fn print(description: &str, arguments: &[String], service: &str) -> Exit {
+    if cfg!(not(target_os = "linux")) {
+        terminal::error(
+            "`--unit` needs Linux, because the unit contains this computer's paths. Run the command on the server.",
+        );
+        return Exit::Failed;
+    }
     let program = std::env::current_exe().unwrap_or_else(|_| "quorate".into());
     let program = program.display().to_string();
     let words = std::iter::once(&program).chain(arguments);

@@ -236,6 +236,9 @@ async fn prepare_namespace(api: &ClusterApi) -> Result<(), ClusterApiError> {
 }
 
 fn dns(pids: &[u32]) -> Result<Vec<HostProcess>, SeriesError> {
+    if cfg!(not(target_os = "linux")) && !pids.is_empty() {
+        return Err(SeriesError::NeedsLinux("`--dns-pid`"));
+    }
     let process = |pid: &u32| process_of(*pid).ok_or(SeriesError::NoProcess(*pid));
     pids.iter().map(process).collect()
 }

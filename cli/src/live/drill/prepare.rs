@@ -6,7 +6,7 @@ use crate::live::STDERR;
 use crate::terminal;
 use quorate_drill::action::LocalDomain;
 use quorate_drill::machines::MachineInjector;
-use quorate_drill::series::PreparedDrill;
+use quorate_drill::series::{PreparedDrill, SeriesError};
 use quorate_drill::targets::{DrillTargets, KnownAddresses, local_libvirt};
 use quorate_manifest::manifest::Manifest;
 use quorate_model::topology::{Topology, TopologyInputs};
@@ -65,6 +65,12 @@ fn targets(
         .iter()
         .map(|(id, machine)| (id.clone(), (machine.public, machine.private)))
         .collect();
+    let mut providers = manifest.spec.providers.iter();
+    if cfg!(not(target_os = "linux"))
+        && providers.any(|it| local_libvirt(manifest, &it.name).is_some())
+    {
+        return Err(SeriesError::NeedsLinux("a drill with local libvirt machines").into());
+    }
     Ok(DrillTargets::new(&topology, &seen, |id, provider| {
         let (uri, container) = local_libvirt(manifest, provider)?;
         let name = id.as_str().replace('/', "-");

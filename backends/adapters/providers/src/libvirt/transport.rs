@@ -90,6 +90,9 @@ async fn local(target: &LibvirtUri) -> Result<LibvirtTransport, LibvirtConnectEr
     // One sentence without a semicolon, because preflight splits the error's text at the last
     // semicolon.
     let fix = match (denied, target.driver) {
+        _ if cfg!(not(target_os = "linux")) => {
+            "use libvirt on a Linux host: set `endpoint` to `qemu+ssh://USER@HOST/system`"
+        }
         (true, _) => "grant this user access: `sudo usermod -aG libvirt $USER`, then log in again",
         (false, HypervisorDriver::Lxc) => {
             "start libvirt: `sudo systemctl start libvirtd` (or `virtlxcd`), from the packages \

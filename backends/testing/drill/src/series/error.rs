@@ -38,6 +38,9 @@ pub enum SeriesError {
     /// The process of a name server does not exist.
     #[error("there is no process {0}")]
     NoProcess(u32),
+    /// The drill would have to inspect this computer's processes in `/proc`.
+    #[error("{0} needs Linux. Run the drill on a Linux computer")]
+    NeedsLinux(&'static str),
     /// Clients use a listener that the manifest does not have.
     #[error("the manifest has no load balancer listener {0}")]
     UnknownListener(String),
