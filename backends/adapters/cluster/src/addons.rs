@@ -10,6 +10,7 @@ mod checksums;
 mod cluster_dns;
 mod cni;
 mod controllers;
+mod downloads;
 mod helm;
 mod helm_history;
 mod install;
@@ -30,10 +31,11 @@ pub(crate) use addon_mark::observe_addons;
 pub(crate) use apply::FIELD_MANAGER;
 pub use builtin::preflight_builtin;
 pub(crate) use cluster_dns::dns_machines;
+pub use downloads::{check_chart, check_download};
 pub use helm::check_helm;
 pub(crate) use install::{ADDON_WAIT, AddonCall};
 pub(crate) use mark::{STORAGE_MARK, marked_fingerprint};
-pub use releases::preflight;
+pub use releases::{lacks_network_manifest, preflight};
 pub(crate) use rook::{
     EVACUATING, NAMESPACE as CEPH_NAMESPACE, POOL as CEPH_POOL, class_of as ceph_class_of,
     provider_of as ceph_provider_of, replicated as ceph_replicated,

@@ -37,6 +37,7 @@ pub use google::CloudDns;
 pub use hetzner::HetznerDns;
 pub use machines_and_dns::MachinesAndDns;
 pub use oci::OciDns;
+pub use preflight::name_problem;
 pub use text::{quoted, unquoted};
 pub use zones::ClusterZones;
 
@@ -229,6 +230,12 @@ fn access(kind: ProviderKind) -> HostedAccess {
         | ProviderKind::Rfc2136
         | ProviderKind::Builtin => HostedAccess::NONE,
     }
+}
+
+/// Whether this module manages the DNS records at providers of this type.
+#[must_use]
+pub fn is_supported(kind: ProviderKind) -> bool {
+    access(kind).open.is_some()
 }
 
 /// Opens the adapter of a provider for machines, DNS records or both. `open_machines` opens the part for

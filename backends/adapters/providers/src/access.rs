@@ -1,6 +1,7 @@
 //! What each vendor declares so that its adapter can be opened.
 
 use quorate_adapter_contract::{PreflightProblem, ProviderAdapter, ProviderInstance};
+use quorate_model::resource::Resource;
 use quorate_vendor_http::UserEnvironment;
 use std::sync::Arc;
 
@@ -17,6 +18,8 @@ pub(crate) struct VendorAccess {
         fn(Option<String>, &UserEnvironment) -> Result<Option<String>, PreflightProblem>,
     /// Environment variables with the address of the API. The first one that is set counts.
     pub(crate) endpoint: &'static [&'static str],
+    /// Finds the problems of resources that do not depend on the account.
+    pub(crate) offline_problems: fn(&ProviderInstance, &[Arc<Resource>]) -> Vec<PreflightProblem>,
 }
 
 impl VendorAccess {
@@ -25,6 +28,7 @@ impl VendorAccess {
         open: |instance, _| Err(creates_no_machines(&instance)),
         credentials: |named, _| Ok(named),
         endpoint: &[],
+        offline_problems: |_, _| Vec::new(),
     };
 }
 

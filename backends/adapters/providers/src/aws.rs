@@ -10,6 +10,7 @@
 
 mod changes;
 mod dialect;
+mod free_plan;
 mod images;
 mod instances;
 mod limits;
@@ -21,6 +22,7 @@ mod permissions;
 mod power;
 mod prices;
 mod query;
+mod quota;
 mod security_groups;
 mod subnets;
 #[cfg(test)]
@@ -38,7 +40,7 @@ use listing::Located;
 use memory::Memory;
 use network::{NetworkOrder, Vpc};
 use query::{AwsClients, Parameters};
-use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance};
+use quorate_adapter_contract::{Owner, PreflightProblem, PreflightReport, ProviderInstance};
 use quorate_model::call::ApiError;
 use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
 use quorate_vendor_http::aws::{AwsAccess, credentials};
@@ -96,6 +98,7 @@ impl VendorApi for AwsApi {
     const IN_FLIGHT: u32 = 100;
     const PER_PAGE: &'static str = "1000";
     const UNIQUE_NAMES: bool = true;
+    const CREATION_READS_TYPES: bool = false;
     const MACHINES_PER_NETWORK: usize = 10_000;
     const SPOT: bool = true;
 
@@ -200,6 +203,16 @@ impl VendorApi for AwsApi {
         wanted: &[Arc<Resource>],
     ) -> Result<Vec<MachineTypeOffer>, ApiError> {
         machine_types::machine_types(cloud, wanted).await
+    }
+
+    async fn check_quotas(
+        cloud: &CloudAdapter<Self>,
+        machines: &[Arc<Resource>],
+        report: &mut PreflightReport,
+    ) -> Result<(), ApiError> {
+        let machines = machine_types::described(cloud, machines, report).await?;
+        free_plan::check(cloud, &machines, report).await;
+        quota::check(cloud, &machines, report).await
     }
 
     fn queries(_: &ApiCollection, owner: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {

@@ -35,7 +35,7 @@ use crate::cloud::{
 };
 use groups::GROUPS;
 use ipnet::Ipv4Net;
-use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance};
+use quorate_adapter_contract::{Owner, PreflightProblem, PreflightReport, ProviderInstance};
 use quorate_manifest::manifest::Role;
 use quorate_model::call::ApiError;
 use quorate_model::resource::{Resource, ResourceId};
@@ -181,11 +181,12 @@ impl VendorApi for AzureApi {
         offers::machine_types(cloud, wanted).await
     }
 
-    async fn quota_problems(
+    async fn check_quotas(
         cloud: &CloudAdapter<Self>,
-        wanted: &[Arc<Resource>],
-    ) -> Result<Vec<PreflightProblem>, ApiError> {
-        quota::problems(cloud, wanted).await
+        machines: &[Arc<Resource>],
+        report: &mut PreflightReport,
+    ) -> Result<(), ApiError> {
+        quota::check(cloud, machines, report).await
     }
 
     fn queries(of: &ApiCollection, owner: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {

@@ -58,7 +58,7 @@ use machine_reads::MachineReads;
 use offered_zones::number_in_pool;
 use quorate_adapter_contract::labels::OwnershipLabels;
 use quorate_adapter_contract::{
-    BoxFuture, Owner, PreflightProblem, ProviderAdapter, ProviderInstance,
+    BoxFuture, Owner, PreflightProblem, PreflightReport, ProviderAdapter, ProviderInstance,
 };
 use quorate_manifest::time::Span;
 use quorate_model::call::{AdapterLimits, ApiError, Call, CallResult, ErrorClass, Verb};
@@ -223,11 +223,8 @@ impl<V: VendorApi> ProviderAdapter for CloudAdapter<V> {
         Box::pin(self.carry_out(call))
     }
 
-    fn preflight<'a>(
-        &'a self,
-        wanted: &'a [Arc<Resource>],
-    ) -> BoxFuture<'a, Vec<PreflightProblem>> {
-        Box::pin(self.preflight_problems(wanted))
+    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
+        Box::pin(self.preflight_report(wanted))
     }
 
     fn owners(&self) -> BoxFuture<'_, Result<Vec<Owner>, ApiError>> {

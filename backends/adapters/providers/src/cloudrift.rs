@@ -26,7 +26,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use instances::{Instance, TYPE_TAG};
 use offers::Offers;
-use quorate_adapter_contract::{PreflightProblem, ProviderInstance, labels};
+use quorate_adapter_contract::{PreflightProblem, PreflightReport, ProviderInstance, labels};
 use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::Resource;
@@ -151,11 +151,14 @@ impl VendorApi for CloudRiftApi {
         Ok(Offers::read(cloud.api()).await?.machine_types(machines))
     }
 
-    async fn quota_problems(
+    async fn check_quotas(
         cloud: &CloudAdapter<Self>,
         machines: &[Arc<Resource>],
-    ) -> Result<Vec<PreflightProblem>, ApiError> {
-        Ok(Offers::read(cloud.api()).await?.address_problems(machines))
+        report: &mut PreflightReport,
+    ) -> Result<(), ApiError> {
+        let offers = Offers::read(cloud.api()).await?;
+        report.problems.extend(offers.address_problems(machines));
+        Ok(())
     }
 
     async fn images(

@@ -31,7 +31,9 @@ use crate::cloud::{
 };
 use firewalls::{Firewall, firewall_request};
 use ipnet::Ipv4Net;
-use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance, labels};
+use quorate_adapter_contract::{
+    Owner, PreflightProblem, PreflightReport, ProviderInstance, labels,
+};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::catalog;
@@ -76,6 +78,7 @@ impl VendorApi for DigitalOceanApi {
         "use an image that `doctl compute image list --public` shows, or the ID of a snapshot";
     const PER_PAGE: &'static str = "200";
     const UNIQUE_NAMES: bool = false;
+    const CREATION_READS_TYPES: bool = false;
     const MACHINES_PER_NETWORK: usize = 10_000;
 
     const MACHINES: ApiCollection = ApiCollection::new("/v2/droplets", "droplets", "droplet");
@@ -155,16 +158,14 @@ impl VendorApi for DigitalOceanApi {
         responses::view(droplet)
     }
 
-    async fn quota_problems(
+    async fn check_quotas(
         cloud: &CloudAdapter<Self>,
         machines: &[Arc<Resource>],
-    ) -> Result<Vec<PreflightProblem>, ApiError> {
-        if machines.is_empty() {
-            return Ok(Vec::new());
-        }
-        Ok(Vec::from_iter(
-            responses::limit_problem(cloud, machines.len()).await?,
-        ))
+        report: &mut PreflightReport,
+    ) -> Result<(), ApiError> {
+        let problem = responses::limit_problem(cloud, machines.len()).await?;
+        report.problems.extend(problem);
+        Ok(())
     }
 
     fn power(droplet: &CloudObject) -> Result<PowerOptions, FieldError> {

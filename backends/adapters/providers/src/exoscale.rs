@@ -20,7 +20,7 @@ use crate::cloud::{
 };
 use futures_util::future::try_join_all;
 use ipnet::Ipv4Net;
-use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance};
+use quorate_adapter_contract::{Owner, PreflightProblem, PreflightReport, ProviderInstance};
 use quorate_model::call::{Call, ErrorClass, ProviderResource};
 use quorate_model::resource::{Resource, ResourceId};
 use quorate_vendor_http::exoscale::{DIALECT, ENDPOINT, connect, credentials};
@@ -166,11 +166,15 @@ impl VendorApi for ExoscaleApi {
         Ok(types.map(offers::InstanceType::into_offer).collect())
     }
 
-    async fn quota_problems(
+    async fn check_quotas(
         cloud: &Cloud,
         machines: &[Arc<Resource>],
-    ) -> ApiResult<Vec<PreflightProblem>> {
-        offers::quota_problems(cloud, machines).await
+        report: &mut PreflightReport,
+    ) -> ApiResult<()> {
+        report
+            .problems
+            .extend(offers::quota_problems(cloud, machines).await?);
+        Ok(())
     }
 
     async fn images(

@@ -35,7 +35,9 @@ use ipnet::Ipv4Net;
 use machines::Instance;
 use names::{path_of, vendor_label, vendor_name};
 use networks::{Subnet, UNFINISHED};
-use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance, labels};
+use quorate_adapter_contract::{
+    Owner, PreflightProblem, PreflightReport, ProviderInstance, labels,
+};
 use quorate_model::call::ApiError;
 use quorate_model::resource::{Resource, ResourceId};
 use quorate_vendor_http::google::{
@@ -203,13 +205,15 @@ impl VendorApi for GoogleApi {
         types::machine_types(cloud, wanted).await
     }
 
-    async fn quota_problems(
+    async fn check_quotas(
         cloud: &CloudAdapter<Self>,
         machines: &[Arc<Resource>],
-    ) -> Result<Vec<PreflightProblem>, ApiError> {
-        let mut problems = gpus::problems(cloud, machines).await?;
-        problems.extend(quota::problems(cloud, machines).await?);
-        Ok(problems)
+        report: &mut PreflightReport,
+    ) -> Result<(), ApiError> {
+        report
+            .problems
+            .extend(gpus::problems(cloud, machines).await?);
+        quota::check(cloud, machines, report).await
     }
 
     /// Machines are found by their labels. A network keeps its name, and so do the rules of a firewall,

@@ -51,6 +51,7 @@ pub type HetznerAdapter = CloudAdapter<HetznerApi>;
 pub struct HetznerApi;
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
+    offline_problems: |_, wanted| crate::cloud::offline_problems::<HetznerApi>(wanted),
     open: |instance, endpoint| Ok(Arc::new(HetznerAdapter::new(instance, endpoint)?)),
     credentials: |named, user| Ok(token(named, user)),
     endpoint: &["HCLOUD_ENDPOINT"],

@@ -25,5 +25,5 @@ mod requirements;
 pub mod verda;
 
 pub use libvirt::{ContainerHost, ContainerInterface, ContainerOrder, LibvirtAdapter};
-pub use open::{credentials, endpoint, open};
+pub use open::{credentials, endpoint, offline_problems, open};
 pub use requirements::ProviderRequirements;

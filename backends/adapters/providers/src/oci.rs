@@ -21,7 +21,9 @@ use futures_util::future::try_join_all;
 use instances::image_id;
 use ipnet::Ipv4Net;
 use objects::{TAG, add_details, change, list_in, new_body, region_of, relabel};
-use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance, labels};
+use quorate_adapter_contract::{
+    Owner, PreflightProblem, PreflightReport, ProviderInstance, labels,
+};
 use quorate_model::call::{ApiError, ErrorClass, ProviderResource};
 use quorate_model::resource::{Resource, ResourceId};
 use quorate_vendor_http::http::{
@@ -284,11 +286,12 @@ impl VendorApi for OciApi {
         shapes::offers(cloud, machines).await
     }
 
-    async fn quota_problems(
+    async fn check_quotas(
         cloud: &OciAdapter,
         machines: &[Arc<Resource>],
-    ) -> ApiResult<Vec<PreflightProblem>> {
-        shapes::quota_problems(cloud, machines).await
+        report: &mut PreflightReport,
+    ) -> ApiResult<()> {
+        shapes::check_quotas(cloud, machines, report).await
     }
 
     async fn images(

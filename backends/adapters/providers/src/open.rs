@@ -9,11 +9,15 @@ use crate::{
 };
 use quorate_adapter_contract::{PreflightProblem, ProviderAdapter, ProviderInstance, Secret};
 use quorate_manifest::manifest::{Provider, ProviderKind};
+use quorate_model::resource::Resource;
 use quorate_vendor_http::{UserEnvironment, cloudflare};
 use std::sync::Arc;
 
 const LIBVIRT: VendorAccess = VendorAccess {
     open: |instance, _| Ok(Arc::new(LibvirtAdapter::new(instance))),
+    offline_problems: |instance, wanted| {
+        LibvirtAdapter::new(instance.clone()).offline_problems(wanted)
+    },
     ..VendorAccess::NONE
 };
 
@@ -51,6 +55,15 @@ pub fn open(
     endpoint: Option<String>,
 ) -> Result<Arc<dyn ProviderAdapter>, PreflightProblem> {
     (access(instance.provider.kind).open)(instance, endpoint)
+}
+
+/// Returns the problems that a provider's preflight check finds in every account. Makes no request.
+#[must_use]
+pub fn offline_problems(
+    instance: &ProviderInstance,
+    wanted: &[Arc<Resource>],
+) -> Vec<PreflightProblem> {
+    (access(instance.provider.kind).offline_problems)(instance, wanted)
 }
 
 /// The credentials of a provider. `named` is the text that the manifest refers to; without it they come

@@ -34,7 +34,9 @@ use dialect::DIALECT;
 use ipnet::Ipv4Net;
 use networks::PublicNetwork;
 use ownership::LabeledObject;
-use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance, labels};
+use quorate_adapter_contract::{
+    Owner, PreflightProblem, PreflightReport, ProviderInstance, labels,
+};
 use quorate_model::call::ApiError;
 use quorate_model::resource::{Resource, ResourceId};
 use quorate_vendor_http::http::{
@@ -221,11 +223,15 @@ impl VendorApi for OpenStackApi {
         Ok(offers.collect())
     }
 
-    async fn quota_problems(
+    async fn check_quotas(
         cloud: &CloudAdapter<Self>,
         machines: &[Arc<Resource>],
-    ) -> Result<Vec<PreflightProblem>, ApiError> {
-        quota::problems(cloud, machines).await
+        report: &mut PreflightReport,
+    ) -> Result<(), ApiError> {
+        report
+            .problems
+            .extend(quota::problems(cloud, machines).await?);
+        Ok(())
     }
 
     /// A search by name is fast. A server that was renamed is found among all of them.

@@ -45,6 +45,7 @@ pub struct VerdaApi {
 }
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
+    offline_problems: |_, wanted| crate::cloud::offline_problems::<VerdaApi>(wanted),
     open: |instance, endpoint| Ok(Arc::new(VerdaAdapter::new(instance, endpoint)?)),
     credentials: login::find,
     endpoint: &["VERDA_BASE_URL"],

@@ -24,7 +24,7 @@ mod typed;
 
 pub use authorize::{Authorize, BearerToken, SecretsInBody, WithHeader};
 pub use client_cache::ClientCache;
-pub use endpoint::{client_builder, is_loopback};
+pub use endpoint::{check_endpoint, client_builder, is_loopback};
 pub use error_class::{ApiRefusal, RefusalMeaning, unless_missing};
 pub use fetched_token::{ExpiringToken, FetchedToken, TokenSource};
 pub use fixed_token::token_client;
@@ -36,7 +36,6 @@ pub(crate) use signature::sign_request;
 pub use turns::ApiRequestLimit;
 pub use typed::{FieldError, Identified, Named, from_text, or_empty, typed, typed_field};
 
-use endpoint::check_endpoint;
 use quorate_adapter_contract::{PreflightProblem, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
 use request::owned;

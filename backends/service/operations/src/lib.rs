@@ -22,6 +22,7 @@ mod messages;
 pub mod migration;
 mod migration_record;
 pub mod observe;
+pub mod offline_check;
 mod open_files;
 pub mod preflight;
 pub mod provider_check;

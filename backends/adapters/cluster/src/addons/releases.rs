@@ -13,6 +13,15 @@ use quorate_model::resource::ResourceSpec;
 use quorate_model::storage::{first_release, release};
 use serde_json::Value;
 
+/// Whether the network plugin has neither a file of the user nor a release to download.
+#[must_use]
+pub fn lacks_network_manifest(kubernetes: &Kubernetes) -> bool {
+    let settings = &kubernetes.cni;
+    settings.name != CniName::Bridge
+        && settings.manifest.is_none()
+        && cni::release(settings.name).is_none()
+}
+
 /// The objects of the network plugin; none for the built-in bridge.
 pub(super) async fn network(manifest: &Manifest) -> Result<Vec<Value>, ApiError> {
     let Some(kubernetes) = &manifest.spec.kubernetes else {

@@ -50,6 +50,13 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
     }
 }
 
+/// Returns why no provider can have a record set with this name, such as a lack of room for its owner record.
+#[must_use]
+pub fn name_problem(resource: &Resource) -> Option<PreflightProblem> {
+    let mark = zone_and_any_name(resource).and_then(|(_, name)| mark_name(&name));
+    mark.err().map(Into::into)
+}
+
 fn with_fix(error: ApiError) -> PreflightProblem {
     let fix = match error.class {
         ErrorClass::Exists => "choose another hostname, or remove the existing records",

@@ -16,7 +16,7 @@ use super::{
     LabelMap, MachineOrder, MachineTypeOffer, MachineView, ObjectFilter, PowerOptions, invalid,
 };
 use ipnet::Ipv4Net;
-use quorate_adapter_contract::{Owner, PreflightProblem, ProviderInstance};
+use quorate_adapter_contract::{Owner, PreflightProblem, PreflightReport, ProviderInstance};
 use quorate_manifest::manifest::Role;
 use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, Call, ProviderResource};
@@ -61,6 +61,9 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
 
     /// The most rules in one firewall, if each source of a port needs its own rule.
     const RULES_PER_FIREWALL: usize = usize::MAX;
+
+    /// Creating a machine requires the permission to list machine types.
+    const CREATION_READS_TYPES: bool = true;
 
     /// There are spot machines.
     const SPOT: bool = false;
@@ -215,13 +218,14 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
         machines: &[Arc<Resource>],
     ) -> impl Future<Output = Result<Vec<MachineTypeOffer>, ApiError>> + Send;
 
-    /// Quotas without room for these new `machines`, where the API shows them before a creation. See
-    /// [`super::QuotaNeed`].
-    fn quota_problems(
+    /// Reports the quotas that have no room for these new `machines`. See [`super::QuotaNeed`]. An
+    /// error becomes a note. The default is for APIs that do not show quotas.
+    fn check_quotas(
         _cloud: &CloudAdapter<Self>,
         _machines: &[Arc<Resource>],
-    ) -> impl Future<Output = Result<Vec<PreflightProblem>, ApiError>> + Send {
-        std::future::ready(Ok(Vec::new()))
+        _report: &mut PreflightReport,
+    ) -> impl Future<Output = Result<(), ApiError>> + Send {
+        std::future::ready(Ok(()))
     }
 
     /// Queries for a search, the most precise one first. The next one is used only if the one

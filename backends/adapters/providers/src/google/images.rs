@@ -35,14 +35,18 @@ pub(super) fn image_path(image: &str) -> String {
     format!("projects/{project}/global/images/{family}{image}")
 }
 
+pub(super) fn is_supported(image: &str) -> bool {
+    !image_path(image).starts_with(&format!("projects/{DEBIAN}/"))
+}
+
 pub(super) async fn images(
     cloud: &GoogleAdapter,
     image: &str,
 ) -> Result<Vec<ImageOffer>, ApiError> {
-    let path = image_path(image);
-    if path.starts_with(&format!("projects/{DEBIAN}/")) {
+    if !is_supported(image) {
         return Ok(Vec::new());
     }
+    let path = image_path(image);
     let path = match path.starts_with("projects/") {
         true => format!("/{path}"),
         false => format!("/projects/{}/{path}", cloud.vendor().project),

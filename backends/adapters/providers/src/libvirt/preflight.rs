@@ -43,22 +43,38 @@ fn machines(wanted: &[Arc<Resource>]) -> impl Iterator<Item = (&Resource, &str, 
 }
 
 impl LibvirtAdapter {
+    /// The problems that can be found without a connection.
+    pub(crate) fn offline_problems(&self, wanted: &[Arc<Resource>]) -> Vec<PreflightProblem> {
+        let name = &self.instance.provider.name;
+        let target = match &self.target {
+            Ok(target) => target,
+            Err(bad) => {
+                let what = format!("provider {name}: invalid endpoint: {bad}");
+                return vec![problem(what, "correct `endpoint` in the manifest")];
+            }
+        };
+        let mut problems = type_problems(wanted);
+        problems.extend(capacity_problems(wanted));
+        if let (HypervisorDriver::Lxc, LibvirtHost::Ssh { .. }) = (target.driver, &target.place)
+            && machines(wanted).next().is_some()
+        {
+            problems.push(problem(
+                format!("provider {name} is on another host"),
+                REMOTE_LXC,
+            ));
+        }
+        problems
+    }
+
     pub(super) async fn preflight_problems(
         &self,
         wanted: &[Arc<Resource>],
     ) -> Vec<PreflightProblem> {
         let name = &self.instance.provider.name;
-        let target = match &self.target {
-            Ok(target) => target,
-            Err(bad) => {
-                return vec![problem(
-                    format!("provider {name}: invalid endpoint: {bad}"),
-                    "correct `endpoint` in the manifest",
-                )];
-            }
+        let mut problems = self.offline_problems(wanted);
+        let Ok(target) = &self.target else {
+            return problems;
         };
-        let mut problems = type_problems(wanted);
-        problems.extend(capacity_problems(wanted));
         problems.extend(self.missing_key_problem(wanted));
         let session = match self.session().await {
             Ok(session) => session,
@@ -130,14 +146,7 @@ impl LibvirtAdapter {
         let images: BTreeSet<_> = machines(wanted).map(|(_, _, image)| image).collect();
         let mut problems = Vec::new();
         match (target.driver, &target.place) {
-            (HypervisorDriver::Test, _) => {}
-            (HypervisorDriver::Lxc, LibvirtHost::Ssh { .. }) if !images.is_empty() => {
-                let what = format!(
-                    "provider {} is on another host",
-                    self.instance.provider.name
-                );
-                problems.push(problem(what, REMOTE_LXC));
-            }
+            (HypervisorDriver::Test, _) | (HypervisorDriver::Lxc, LibvirtHost::Ssh { .. }) => {}
             (HypervisorDriver::Lxc, _) => {
                 let fix = "`image` must be a directory with a root file system, created by debootstrap \
                      or a similar tool";

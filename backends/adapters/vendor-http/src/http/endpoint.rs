@@ -14,7 +14,10 @@ pub fn is_loopback(url: &Url) -> bool {
 }
 
 /// Allows unencrypted endpoints only on this machine.
-pub(super) fn check_endpoint(base: &str) -> Result<Url, PreflightProblem> {
+///
+/// # Errors
+/// The text is not the URL of such an endpoint.
+pub fn check_endpoint(base: &str) -> Result<Url, PreflightProblem> {
     let url = Url::parse(base).ok().filter(|url| url.host().is_some());
     let wrong = |why: &str| PreflightProblem {
         what: format!("the endpoint `{base}` {why}"),

@@ -1,0 +1,59 @@
+//! Finds what a cloud refuses in every account, without credentials or requests.
+
+use super::account_check::{AccountInventory, problem};
+use super::{MachineTypeOffer, VendorApi};
+use quorate_adapter_contract::PreflightProblem;
+use quorate_model::resource::{Resource, ResourceSpec};
+use std::collections::{BTreeMap, BTreeSet};
+use std::marker::PhantomData;
+use std::sync::Arc;
+
+/// Runs the preflight check against an empty account that offers every wanted region and machine type.
+pub(crate) fn offline_problems<V: VendorApi>(wanted: &[Arc<Resource>]) -> Vec<PreflightProblem> {
+    let (mut regions, mut types, mut images) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+    for resource in wanted {
+        if let ResourceSpec::Network { region, .. } | ResourceSpec::Machine { region, .. } =
+            &resource.spec
+        {
+            regions.insert(region);
+        }
+        if let ResourceSpec::Machine {
+            machine_type,
+            image,
+            creation,
+            ..
+        } = &resource.spec
+        {
+            types.extend(creation.further_types.iter().chain([machine_type]));
+            images.insert(image);
+        }
+    }
+    let offer = |name: &String| MachineTypeOffer {
+        name: name.clone(),
+        architecture: None,
+        regions: None,
+    };
+    let account = AccountInventory::<V> {
+        regions: regions.into_iter().cloned().collect(),
+        types: types.into_iter().map(offer).collect(),
+        names: BTreeMap::new(),
+        networks: BTreeMap::new(),
+        machines: BTreeMap::new(),
+        vendor: PhantomData,
+    };
+    let mut found = account.crowded_regions(wanted);
+    // The machines of a pool have the same problems.
+    let mut pools = BTreeSet::new();
+    let distinct = wanted.iter().filter(|it| {
+        !matches!(it.spec, ResourceSpec::Machine { .. }) || pools.insert(it.id.pool())
+    });
+    found.extend(distinct.flat_map(|it| account.problems_of(it)));
+    for image in images.into_iter().filter(|it| !V::supports_image(it)) {
+        let what = format!(
+            "image {image}: Quorate cannot use it at {}",
+            V::DIALECT.vendor
+        );
+        found.push(problem(what, V::IMAGE_FIX));
+    }
+    found
+}
