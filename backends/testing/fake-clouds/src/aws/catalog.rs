@@ -16,12 +16,14 @@ pub(super) const REGIONS: [&str; 7] = [
 const ZONES: [&str; 3] = ["a", "b", "c"];
 
 /// Names with their architecture.
-const TYPES: [(&str, &str); 11] = [
+const TYPES: [(&str, &str); 13] = [
     ("c6i.2xlarge", "x86_64"),
     ("c6i.large", "x86_64"),
     ("c6i.xlarge", "x86_64"),
+    ("c7i-flex.large", "x86_64"),
     ("g4dn.xlarge", "x86_64"),
     ("m6i.xlarge", "x86_64"),
+    ("m7i-flex.large", "x86_64"),
     ("m7i.large", "x86_64"),
     ("t3.large", "x86_64"),
     ("t3.medium", "x86_64"),
@@ -76,9 +78,27 @@ pub(super) fn zones(region: &str) -> Vec<Value> {
 pub(super) fn types() -> Vec<Value> {
     let shown = TYPES.iter().map(|(name, architecture)| {
         let processor = json!({"supportedArchitectures": [architecture]});
-        json!({"instanceType": name, "currentGeneration": true, "processorInfo": processor})
+        json!({
+            "instanceType": name,
+            "currentGeneration": true,
+            "freeTierEligible": is_free_tier(name),
+            "processorInfo": processor,
+            "vCpuInfo": {"defaultVCpus": vcpus(name)},
+        })
     });
     shown.collect()
+}
+
+pub(super) fn vcpus(machine_type: &str) -> u32 {
+    match machine_type.rsplit('.').next() {
+        Some("2xlarge") => 8,
+        Some("xlarge") => 4,
+        _ => 2,
+    }
+}
+
+pub(super) fn is_free_tier(machine_type: &str) -> bool {
+    ["c7i-flex.large", "m7i-flex.large", "t3.micro", "t3.small"].contains(&machine_type)
 }
 
 /// Where types are offered.
