@@ -28,8 +28,9 @@ download() {
 # fail_download URL MESSAGE...: ends the script after a failed download. The message is for a missing file.
 fail_download() {
     [ "$code" != 403 ] || fail 65 "the server of $1 denies access from this machine with the status 403: if it blocks" \
-        "the machine's address, set \`egress.proxy\`, or specify a mirror in \`kubernetes.packages\`. A private" \
-        "bucket returns the same status for a missing file"
+        "the machine's address, set \`egress.proxy\`, or specify a mirror in \`kubernetes.packages\`. To give a new" \
+        "cloud machine another address, delete it at its provider (at Hetzner, keep its Primary IP), and run" \
+        "\`quorate apply\` again. A private bucket returns the same status for a missing file"
     shift
     fail 65 "$@"
 }

@@ -75,10 +75,13 @@ fn failed_checks(lines: &[&str], is_offline: bool) -> (ErrorClass, String) {
         );
         (ErrorClass::Invalid, why)
     } else if are_among(&["ImagePull"]) {
-        (
-            ErrorClass::Retryable,
-            format!("cannot pull images: {words}"),
-        )
+        let mut why = format!("cannot pull images: {words}");
+        if lines.iter().any(|it| it.contains("403 Forbidden")) {
+            why += ": if the registry blocks the machine's address, set `egress.proxy`, or add a mirror to \
+                    `kubernetes.registries`. To give a new cloud machine another address, delete it at its provider \
+                    (at Hetzner, keep its Primary IP), and run `quorate apply` again";
+        }
+        (ErrorClass::Retryable, why)
     } else if are_among(&["CreateJob", "ControlPlaneNodesReady"]) {
         // Before an upgrade kubeadm starts a pod, which has 15 s, and its image may have to be pulled first.
         let why = format!("the cluster is not ready for the upgrade: {words}");
@@ -103,6 +106,21 @@ pub(super) fn last_lines(log: &str, most: usize) -> String {
 mod tests {
     use super::*;
     use ErrorClass::{Busy, Invalid, Quota, Retryable};
+
+    #[test]
+    fn only_a_forbidden_pull_gets_advice_on_blocked_addresses() {
+        for (status, is_advised) in [("403 Forbidden", true), ("404 Not Found", false)] {
+            // The status comes after the part of the line that is shown.
+            let log = format!(
+                "[ERROR ImagePull]: {}{status}",
+                "failed to pull: ".repeat(30)
+            );
+            assert_eq!(
+                explain(&log, false).1.contains("another address"),
+                is_advised
+            );
+        }
+    }
 
     #[test]
     fn each_failure_has_its_class_and_its_advice() {
