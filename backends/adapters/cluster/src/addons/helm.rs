@@ -39,7 +39,7 @@ pub async fn check_helm() -> Result<(), ApiError> {
     }
 }
 
-async fn output(command: &mut Command) -> Result<String, ApiError> {
+pub(super) async fn output(command: &mut Command) -> Result<String, ApiError> {
     let running = command.stdin(Stdio::null()).kill_on_drop(true).output();
     let ended = tokio::time::timeout(HELM_TIMEOUT, running).await;
     let ended = ended.map_err(|_| {
@@ -101,6 +101,9 @@ impl HelmRelease {
     /// Makes a new revision, and returns its objects. Waits only for the chart's hooks.
     pub(super) async fn install(&self, client: &Client) -> Result<Vec<Value>, ApiError> {
         let revisions = live_revisions(client, &self.addon).await?;
+        let number = revisions.last().map_or(1, |it| it.number + 1);
+        let label = format!("--labels={STARTED}={number}");
+        let mut flags = vec![label.as_str()];
         if let Some(last) = revisions.last() {
             if !last.is_managed() && !self.addon.adopt {
                 let (name, namespace) = (&self.addon.name, self.addon.namespace());
@@ -111,7 +114,12 @@ impl HelmRelease {
                 )));
             }
             last.close_interrupted(client, &self.addon).await?;
-            let next = self.upgrade("--dry-run=server").await?;
+            let next = self.upgrade(&["--dry-run=server"]).await?;
+            // Server-side apply fails on fields that others have changed, as `kubectl scale` does. Helm's version does not
+            // decide this: Helm 4 rejects the flag for a release that Helm 3 has installed.
+            if next["apply_method"] == "ssa" {
+                flags.push("--force-conflicts");
+            }
             let chart = &last.release["chart"]["metadata"]["name"];
             if !last.is_managed() && *chart != next["chart"]["metadata"]["name"] {
                 return Err(invalid(format!(
@@ -131,12 +139,7 @@ impl HelmRelease {
                 }
             }
         }
-        let number = revisions.last().map_or(1, |it| it.number + 1);
-        objects_of(
-            &self
-                .upgrade(&format!("--labels={STARTED}={number}"))
-                .await?,
-        )
+        objects_of(&self.upgrade(&flags).await?)
     }
 
     fn ids(&self, release: &Value) -> Result<Vec<ObjectId>, ApiError> {
@@ -147,8 +150,8 @@ impl HelmRelease {
             .collect())
     }
 
-    /// Runs `helm upgrade` with one more flag, and returns the release.
-    async fn upgrade(&self, flag: &str) -> Result<Value, ApiError> {
+    /// Runs `helm upgrade` with additional flags, and returns the release.
+    async fn upgrade(&self, flags: &[&str]) -> Result<Value, ApiError> {
         let mut helm = Command::new(&self.program);
         // These variables would override the kubeconfig, and could select another cluster.
         for (name, _) in std::env::vars_os() {
@@ -162,13 +165,8 @@ impl HelmRelease {
             .env(LocalApi::VARIABLE, self.api.credential.as_str())
             .env("HELM_DRIVER", "secret")
             .env_remove("HELM_DEBUG")
-            .args([
-                "upgrade",
-                "--install",
-                "--reset-values",
-                "--output=json",
-                flag,
-            ])
+            .args(["upgrade", "--install", "--reset-values", "--output=json"])
+            .args(flags)
             .args(&self.arguments);
         let text = output(&mut helm).await?;
         let line = text.lines().rfind(|line| line.starts_with('{'));

@@ -112,10 +112,18 @@ impl Fixture {
         let mut release = HelmRelease::prepare(&addon, input, api).unwrap();
         let directory = tempfile::tempdir().unwrap();
         release.program = directory.path().join("helm");
-        quorate_testing::write_program(
-            &release.program,
-            "#!/bin/sh\necho '{\"name\": \"shop\"}'\n",
+        // Like Helm after a `kubectl scale`, it requires the flag for server-side apply, and rejects it otherwise.
+        let method = &stored["apply_method"];
+        let script = format!(
+            r#"#!/bin/sh
+            case "$*" in
+                *--dry-run*) ;;
+                *--force-conflicts*) [ {method} = ssa ] || exit ;;
+                *) [ {method} != ssa ] || exit ;;
+            esac
+            echo '{{"name": "shop", "apply_method": {method}}}'"#
         );
+        quorate_testing::write_program(&release.program, &script);
         release
             .install(&self.access.api(&self.addresses).await?)
             .await
@@ -264,5 +272,19 @@ fn errors_of_addons_do_not_quote_values() {
         "patch: Invalid value: \"{\\\"pin\\\":4711}\": cannot convert",
     ] {
         assert!(!for_the_journal(invalid(text)).detail.contains("4711"));
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn helm_forces_conflicts_only_with_server_side_apply() {
+    if !TestPki::is_available() {
+        return;
+    }
+    let it = Fixture::new().await;
+    let labels = json!({"owner": "helm", "name": "shop", STARTED: "2"});
+    for method in [Some("ssa"), Some("csa"), None] {
+        let stored = json!({"version": 2, "info": {"status": "deployed"}, "apply_method": method});
+        it.upgrade_from(&stored, &labels, addon()).await.unwrap();
     }
 }
