@@ -9,6 +9,7 @@ mod notes;
 mod policies;
 mod resources;
 mod scaling;
+mod software;
 mod storage;
 mod text;
 

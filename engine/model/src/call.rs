@@ -12,6 +12,7 @@ mod limits;
 mod pods;
 mod policies;
 mod replica_removal;
+mod software;
 mod storage_details;
 mod views;
 
@@ -29,6 +30,7 @@ pub use limits::{AdapterLimits, DRAIN_TIMEOUT};
 pub use pods::{NodePods, PodGroup, PodsView};
 pub use policies::UnenforcedPolicies;
 pub use replica_removal::DatabaseRefusal;
+pub use software::{AgentKind, AgentVersion, SoftwareReport};
 pub use storage_details::StorageDetails;
 pub use views::{
     ClusterDns, ClusterNetwork, ClusterView, MachineReport, MachineState, MaintenanceReport,
@@ -281,6 +283,10 @@ pub struct ApiError {
     /// How long to wait before the next call, if the other side asked for it.
     #[serde(rename = "after")]
     pub retry_after: Option<Span>,
+    /// The call has transferred more data, and its repetition continues from there. This is a field and not a class, so
+    /// that a standby of an earlier release can read the journal.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub made_progress: bool,
 }
 
 impl ApiError {
@@ -290,6 +296,7 @@ impl ApiError {
             class,
             detail: detail.into(),
             retry_after: None,
+            made_progress: false,
         }
     }
 }

@@ -8,10 +8,10 @@
 mod addons;
 mod ca_rotation;
 mod data;
-mod host_settings;
 mod membership;
 mod reboots;
 mod renewals;
+mod rollouts;
 mod serving;
 mod taints;
 mod upgrades;
@@ -71,7 +71,7 @@ pub fn check(
         check.targets(at, step);
         check.renewal(at, step);
         check.reboot(at, step);
-        check.host_settings(at, step);
+        check.rollouts(at, step);
         check.authorities(at, step);
         check.serving(at, step);
         check.writers(at, step);

@@ -2,7 +2,8 @@
 
 use super::notes::Notes;
 use super::{
-    Status, certificates, cluster_dns, data, mesh, nodes, policies, resources, scaling, storage,
+    Status, certificates, cluster_dns, data, mesh, nodes, policies, resources, scaling, software,
+    storage,
 };
 use crate::live::unready_nodes;
 use crate::plan::disks;
@@ -82,6 +83,7 @@ fn notes(status: &Status, full: bool) -> Notes {
     nodes::note(&mut notes, status, full);
     mesh::note(&mut notes, &status.mesh, topology.manifest.spec.mesh.port);
     cluster_dns::note(&mut notes, seen);
+    software::note(&mut notes, seen, &topology.manifest, full);
     for line in unchanged(&status.plan.held, full) {
         notes.problems.push(format!("blocked: {line}"));
     }

@@ -1,6 +1,7 @@
 //! What providers, machines and the cluster answer about themselves.
 
 use super::policies::UnenforcedPolicies;
+use super::software::SoftwareReport;
 use super::{
     AddonsView, BlockingBudget, CaReport, CertificateAge, CertificateReport, ClusterCa, DataView,
     PodsView, StateSerial,
@@ -118,6 +119,9 @@ pub struct MachineReport {
     /// Its registries, packages, files, sysctls and kernel modules: see [`crate::host_settings`].
     #[serde(default, skip_serializing_if = "NodeSettings::is_empty")]
     pub host_settings: Box<NodeSettings>,
+    /// The versions of its agents, and the updates of its operating system that have not taken effect.
+    #[serde(default, skip_serializing_if = "SoftwareReport::is_empty")]
+    pub software: Box<SoftwareReport>,
     /// Notes for people about a change, a sentence each; none after a mere read.
     #[serde(default, skip_serializing_if = "<[_]>::is_empty")]
     pub notes: Box<[String]>,

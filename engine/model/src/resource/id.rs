@@ -12,6 +12,7 @@ const CERTIFICATES: &str = "certificates";
 const SYSTEM: &str = "system";
 const MONITOR: &str = "monitor";
 const KUBELET_CERTIFICATE: &str = "kubelet-certificate";
+const AGENTS: &str = "agents";
 const ROOK_OPERATOR: &str = "rook-operator";
 
 /// What precedes the name of an add-on in its id.
@@ -131,6 +132,19 @@ impl ResourceId {
     #[must_use]
     pub fn is_kubelet_certificate(&self) -> bool {
         self.0.rsplit('/').next() == Some(KUBELET_CERTIFICATE) && *self != self.machine()
+    }
+
+    /// The binaries of this machine's agents: a part that an update replaces. The spec of its step is that of the failover
+    /// agent, if the machine has one.
+    #[must_use]
+    pub fn agents(&self) -> Self {
+        self.child(AGENTS)
+    }
+
+    /// Whether it names such binaries.
+    #[must_use]
+    pub fn is_agents(&self) -> bool {
+        self.0.rsplit('/').next() == Some(AGENTS) && *self == self.machine().agents()
     }
 
     /// Ceph's monitor on this machine: a part without a spec, which an update moves to another machine.

@@ -169,6 +169,13 @@ impl Executor {
         };
         let settle = self.adapter_of(step).limit.settle;
         match error.class {
+            // A transfer may take any time, as long as it makes progress.
+            ErrorClass::Busy if error.made_progress => {
+                self.steps[step as usize].failures = 0;
+                self.restart_clock(step, context.now);
+                self.note_wait(step, error, context);
+                self.queue(step, again, context);
+            }
             ErrorClass::Retryable => match self.booting_for(step, context.now) {
                 Some(since) => self.retry_boot(step, again, since, error, context),
                 None => self.retry(step, again, error, context),

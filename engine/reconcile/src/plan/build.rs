@@ -4,6 +4,7 @@
 //! earlier one is passed to it. Pure: it does not know the time, nor how steps are carried out.
 
 mod addons;
+mod agent_updates;
 mod backends;
 mod ca_rotation;
 mod certificates;
@@ -94,12 +95,13 @@ pub fn plan(desired: &Desired, observed: &Observation) -> Plan {
     build.remove_unused_networks();
     build.roll_host_settings();
 
-    // Moves of monitors, new certificate authorities and reboots come when nothing else is to be done.
+    // Moves of monitors, new certificate authorities, reboots and agent updates come when nothing else is to be done.
     build.spread_monitors();
     build.rotate_cas();
     build.maintain_machines();
     build.switch_primaries_away();
     build.complete_nodes();
+    build.update_agents();
 
     // No other rule sees the steps of add-ons, so an add-on that fails holds up nothing else.
     build.addons(init);

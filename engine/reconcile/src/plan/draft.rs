@@ -135,6 +135,26 @@ impl PlanDraft {
         index
     }
 
+    /// Adds a step that replaces the binaries of a machine's agents.
+    pub(super) fn agent_update(
+        &mut self,
+        machine: &ResourceId,
+        failover: Option<Arc<Resource>>,
+        why: &str,
+    ) -> StepRef {
+        let (id, adapter) = (machine.agents(), AdapterId::Machines);
+        let index = self.push(
+            &id,
+            Kind::FailoverAgent,
+            Verb::Update,
+            adapter,
+            failover,
+            why,
+        );
+        self.graph[index].expected = Span::from_secs(10);
+        index
+    }
+
     fn push(
         &mut self,
         id: &ResourceId,

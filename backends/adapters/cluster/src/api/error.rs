@@ -52,6 +52,7 @@ pub(crate) fn api_error(error: &kube::Error, mutates: bool) -> ApiError {
             status.code, status.message
         ),
         retry_after: (wait_s > 0).then(|| Span::from_secs(u64::from(wait_s))),
+        made_progress: false,
     }
 }
 

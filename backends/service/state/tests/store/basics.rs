@@ -191,6 +191,7 @@ fn journal_entries_round_trip() {
         class: ErrorClass::Quota,
         detail: "Größe; DROP TABLE journal; \0 \u{1F980}".to_owned(),
         retry_after: Some(Span(u64::MAX)),
+        made_progress: false,
     };
     let mut entries = vec![
         JournalEntry::Initialised { uid: u64::MAX },

@@ -200,3 +200,27 @@ fn equal_problems_share_a_line_and_those_that_do_not_fit_are_counted() {
     let full = printed(&status, true);
     assert_eq!(full.matches("refused").count(), status.seen.machines.len());
 }
+
+#[test]
+fn outdated_agents_and_pending_updates_are_warnings() {
+    use serde_json::{from_value, json};
+    let agent = |desired: Option<&str>| json!({"agents": [{"agent": "mesh", "installed": "a", "desired": desired}]});
+    for (software, warning) in [
+        (agent(Some("b")), "outdated mesh agent"),
+        (agent(None), "it is unknown whether the agents are current"),
+        (json!({"reboot_required": true}), "a reboot is pending"),
+        (
+            json!({"reload_required": ["quorate-balancer"]}),
+            "quorate-balancer`",
+        ),
+    ] {
+        let text = shown(|seen, [_, worker]| {
+            let report = seen.machines.get_mut(&worker.id).unwrap();
+            report.as_mut().unwrap().software = from_value(software).unwrap();
+        });
+        assert!(
+            text.contains("is healthy, with warnings") && text.contains(warning),
+            "{text}"
+        );
+    }
+}

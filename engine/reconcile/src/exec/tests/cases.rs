@@ -545,3 +545,23 @@ fn elapsed_wait_makes_no_call() {
             >= Span::from_secs(60)
     );
 }
+
+#[test]
+fn a_transfer_outlasts_the_deadline_only_while_it_makes_progress() {
+    for made_progress in [true, false] {
+        let mut world = TestWorld::new(move |_, nth| {
+            let unfinished = ApiError {
+                made_progress,
+                ..ApiError::new(ErrorClass::Busy, "uploading")
+            };
+            match nth {
+                120.. => fine(),
+                // More broken connections than a step has attempts.
+                _ if made_progress && nth % 10 == 0 => error(ErrorClass::Unknown),
+                _ => CallResponse::Error(Span::from_secs(60), unfinished),
+            }
+        });
+        let summary = drive(&mut world, &one(Verb::Update));
+        assert_eq!(summary.failed.is_empty(), made_progress, "{summary:?}");
+    }
+}

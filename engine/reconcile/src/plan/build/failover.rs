@@ -2,7 +2,7 @@
 
 use super::PlanBuilder;
 use crate::plan::draft::StepRef;
-use quorate_model::call::Verb;
+use quorate_model::call::{AgentKind, Verb};
 use quorate_model::resource::{Kind, ResourceId, ResourceSpec};
 use quorate_model::topology::Node;
 use std::sync::Arc;
@@ -12,6 +12,7 @@ impl PlanBuilder<'_> {
     pub(super) fn failover_agents(&mut self, init: Option<StepRef>) {
         let mut joins = self.draft.joins();
         joins.retain(|join| self.draft.get(*join).kind == Kind::ControlPlane);
+        let mut last_replaced = None;
         for node in &Arc::clone(&self.desired.topology).nodes {
             if let Some(step) = self.install_or_remove(node, Kind::FailoverAgent) {
                 for join in joins.iter().chain(&init) {
@@ -19,6 +20,15 @@ impl PlanBuilder<'_> {
                 }
                 // It begins with the ports of its load balancer.
                 self.after_attempt(step, &node.id.child("balancer"));
+                // The repair of an outdated agent replaces its binary, and such an agent may still be a witness.
+                if self.observed.installed(&node.id, Kind::FailoverAgent) == Some(0)
+                    && self
+                        .outdated_agents(&node.id)
+                        .contains(&AgentKind::Failover)
+                    && let Some(before) = last_replaced.replace(step)
+                {
+                    self.draft.after_end(step, before);
+                }
             }
         }
     }

@@ -161,7 +161,7 @@ impl<'a> PlanBuilder<'a> {
     }
 
     /// Whether a machine does its work, as far as the observation shows.
-    fn machine_works(&self, node: &Node) -> bool {
+    pub(super) fn machine_works(&self, node: &Node) -> bool {
         let id = &node.id;
         // A service that has stopped has the fingerprint 0.
         let runs = |kind: &Kind| self.observed.installed(id, *kind) != Some(0);

@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 mod addons;
 mod advice;
+mod agent_updates;
 mod backends;
 mod ceph;
 mod cluster_dns;

@@ -1,4 +1,4 @@
-//! The check of host settings: machines that are in service get them one after the other.
+//! The check of host settings and agent updates: machines that are in service get them one after the other.
 
 use super::PlanCheck;
 use crate::plan::Step;
@@ -7,7 +7,7 @@ use quorate_model::resource::{Kind, ResourceSpec};
 
 impl PlanCheck<'_> {
     /// An update begins only after the one before it has succeeded.
-    pub(super) fn host_settings(&mut self, at: usize, step: &Step) {
+    pub(super) fn rollouts(&mut self, at: usize, step: &Step) {
         if !self.reconfigures_peer(step) {
             return;
         }
@@ -21,6 +21,9 @@ impl PlanCheck<'_> {
     }
 
     fn reconfigures_peer(&self, step: &Step) -> bool {
+        if step.resource.is_agents() {
+            return true;
+        }
         let spec = step.desired.as_ref().map(|it| &it.spec);
         if !matches!(spec, Some(ResourceSpec::HostSettings { .. })) {
             return false;
