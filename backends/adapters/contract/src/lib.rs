@@ -101,6 +101,40 @@ impl PreflightProblem {
     }
 }
 
+/// The result of the checks that run before anything is created.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct PreflightReport {
+    /// What would fail.
+    pub problems: Vec<PreflightProblem>,
+    /// What could not be checked, and why. A note blocks nothing.
+    pub notes: Vec<String>,
+}
+
+impl PreflightReport {
+    /// Adds the results of other checks.
+    pub fn merge(&mut self, other: Self) {
+        self.problems.extend(other.problems);
+        self.notes.extend(other.notes);
+    }
+
+    /// Notes that `subject` could not be checked.
+    pub fn unchecked(&mut self, subject: &str, reason: &str) {
+        let note = format!("could not check {subject}: {reason}");
+        if !self.notes.contains(&note) {
+            self.notes.push(note);
+        }
+    }
+}
+
+impl From<Vec<PreflightProblem>> for PreflightReport {
+    fn from(problems: Vec<PreflightProblem>) -> Self {
+        Self {
+            problems,
+            notes: Vec::new(),
+        }
+    }
+}
+
 /// Carries out the engine's calls at one provider instance.
 pub trait ProviderAdapter: Send + Sync {
     /// Sends one request and returns its answer: list, describe, create, update, start, restart or
@@ -109,8 +143,7 @@ pub trait ProviderAdapter: Send + Sync {
 
     /// Finds problems with these resources before any of them is created: no connection, no
     /// permission, an unknown image, too few addresses. Changes nothing.
-    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>])
-    -> BoxFuture<'a, Vec<PreflightProblem>>;
+    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport>;
 
     /// All clusters that have resources there. Used to adopt a cluster whose state was lost.
     fn owners(&self) -> BoxFuture<'_, Result<Vec<Owner>, quorate_model::call::ApiError>>;

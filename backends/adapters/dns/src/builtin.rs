@@ -24,7 +24,7 @@ use crate::adapter::{unsupported_verb, wanted_record_set};
 use apex::ApexRecords;
 use editor::{RecordEditor, find_zone};
 use quorate_adapter_contract::{
-    BoxFuture, Owner, PreflightProblem, ProviderAdapter, ProviderInstance,
+    BoxFuture, Owner, PreflightProblem, PreflightReport, ProviderAdapter, ProviderInstance,
 };
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, ProviderResource, Reply, Verb};
 use quorate_model::resource::{Resource, ResourceId};
@@ -201,15 +201,12 @@ impl ProviderAdapter for Builtin {
         Box::pin(self.answer(call))
     }
 
-    fn preflight<'a>(
-        &'a self,
-        wanted: &'a [Arc<Resource>],
-    ) -> BoxFuture<'a, Vec<PreflightProblem>> {
+    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
         Box::pin(async move {
             let found = self.preflight_problems(wanted).await;
             let mut problems = found.unwrap_or_else(|error| vec![unusable_directory(&error)]);
             problems.extend(self.ours.invalid_names(wanted));
-            problems
+            problems.into()
         })
     }
 

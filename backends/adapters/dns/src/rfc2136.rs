@@ -21,7 +21,7 @@ use hickory_proto::op::ResponseCode;
 use hickory_proto::rr::{Name, RData, RecordType};
 use quorate_adapter_contract::labels::OwnershipLabels;
 use quorate_adapter_contract::{
-    BoxFuture, Owner, PreflightProblem, ProviderAdapter, ProviderInstance,
+    BoxFuture, Owner, PreflightProblem, PreflightReport, ProviderAdapter, ProviderInstance,
 };
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
 use quorate_model::resource::Resource;
@@ -242,10 +242,7 @@ impl ProviderAdapter for Rfc2136 {
         Box::pin(self.answer(call))
     }
 
-    fn preflight<'a>(
-        &'a self,
-        wanted: &'a [Arc<Resource>],
-    ) -> BoxFuture<'a, Vec<PreflightProblem>> {
+    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
         Box::pin(async move {
             let problem = |error: ApiError| PreflightProblem {
                 what: format!("{}: {error}", self.server),
@@ -253,8 +250,8 @@ impl ProviderAdapter for Rfc2136 {
                     .to_owned(),
             };
             match self.preflight_problems(wanted).await {
-                Ok(problems) => problems,
-                Err(error) => vec![problem(error)],
+                Ok(problems) => problems.into(),
+                Err(error) => vec![problem(error)].into(),
             }
         })
     }

@@ -57,7 +57,7 @@ mod xdr;
 pub use containers::{ContainerHost, ContainerInterface, ContainerOrder};
 
 use quorate_adapter_contract::{
-    BoxFuture, Owner, PreflightProblem, ProviderAdapter, ProviderInstance,
+    BoxFuture, Owner, PreflightReport, ProviderAdapter, ProviderInstance,
 };
 use quorate_manifest::time::Span;
 use quorate_model::call::{AdapterLimits, ApiError, Call, CallResult, ErrorClass, Verb};
@@ -222,11 +222,8 @@ impl ProviderAdapter for LibvirtAdapter {
         Box::pin(self.carry_out(call))
     }
 
-    fn preflight<'a>(
-        &'a self,
-        wanted: &'a [Arc<Resource>],
-    ) -> BoxFuture<'a, Vec<PreflightProblem>> {
-        Box::pin(self.preflight_problems(wanted))
+    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
+        Box::pin(async move { self.preflight_problems(wanted).await.into() })
     }
 
     fn owners(&self) -> BoxFuture<'_, Result<Vec<Owner>, ApiError>> {

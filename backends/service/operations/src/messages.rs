@@ -24,18 +24,30 @@ impl Messages {
         self.line(&format!("error: {why}"));
     }
 
+    /// Writes each note on one line.
+    pub fn notes(self, notes: &[String]) {
+        for note in notes {
+            self.line(&format!("note: {note}"));
+        }
+    }
+
+    /// Writes a problem that does not stop the operation, with its fix.
+    pub(crate) fn warning(self, problem: &PreflightProblem) {
+        self.write(&problem_text("warning", problem));
+    }
+
     /// Writes each problem with its fix.
     pub fn problems(self, problems: &[PreflightProblem]) {
         for problem in problems {
-            self.write(&problem_text(problem));
+            self.write(&problem_text("error", problem));
         }
     }
 }
 
 /// A provider's refusal can already end with the fix, which is then printed only once.
-fn problem_text(PreflightProblem { what, fix }: &PreflightProblem) -> String {
+fn problem_text(level: &str, PreflightProblem { what, fix }: &PreflightProblem) -> String {
     let what = what.strip_suffix(&format!("; {fix}")).unwrap_or(what);
-    format!("error: {}\n  fix: {}\n", plain(what), plain(fix))
+    format!("{level}: {}\n  fix: {}\n", plain(what), plain(fix))
 }
 
 /// A list for a message.
@@ -62,7 +74,7 @@ mod tests {
     fn problem_text_has_the_fix_once() {
         for what in ["htz answers 401", "htz answers 401; make a token"] {
             let (what, fix) = (what.to_owned(), "make a token".to_owned());
-            let text = problem_text(&PreflightProblem { what, fix });
+            let text = problem_text("error", &PreflightProblem { what, fix });
             assert_eq!(text, "error: htz answers 401\n  fix: make a token\n");
         }
     }

@@ -1,5 +1,8 @@
-//! Asks providers whether they can make what a plan needs, and looks for the files that it needs.
+//! Finds the problems that can be known before the first change, at the providers and on this computer.
 
+mod agents;
+mod checks;
+mod downloads;
 mod files;
 mod host_settings;
 
@@ -7,14 +10,19 @@ pub use host_settings::missing_on_standby;
 
 use crate::messages::Messages;
 use crate::retry;
-use crate::world::RealWorld;
-use quorate_adapter_contract::PreflightProblem;
+use crate::world::{RealWorld, check_login_key};
+use checks::Checks;
+use quorate_adapter_contract::{PreflightProblem, PreflightReport};
+use quorate_hosts::MachineAdapter;
+use quorate_manifest::manifest::Manifest;
 use quorate_model::call::Verb;
-use quorate_model::resource::{Kind, Resource};
-use quorate_reconcile::engine::{Engine, Preview};
+use quorate_model::observation::Observation;
+use quorate_model::resource::Kind;
+use quorate_model::topology::TopologyInputs;
+use quorate_reconcile::engine::{Engine, Preview, resolve_desired};
 use std::sync::Arc;
 
-/// Problems that can be found before the first change.
+/// Returns the problems that stop a plan, and prints notes and warnings.
 pub async fn preflight(
     world: &RealWorld,
     engine: &Engine,
@@ -24,47 +32,108 @@ pub async fn preflight(
     for warning in world.account_warnings().await {
         messages.line(&format!("warning: {warning}"));
     }
-    let created = preview.plan.steps.iter();
-    let created = created.filter(|step| step.verb == Verb::Create && step.kind.at_provider());
-    let created: Vec<Arc<Resource>> = created.filter_map(|step| step.desired.clone()).collect();
-    let mut problems = Vec::new();
+    // Destroying a cluster needs nothing that is checked here.
+    if preview.desired.is_none() {
+        return Vec::new();
+    }
+    let steps = preview.plan.steps.iter();
+    let is_running = !engine.journal_state().prepared.is_empty();
+    let mut checks = Checks {
+        manifest: &world.manifest,
+        hosts: &world.hosts,
+        steps: steps
+            .filter_map(|it| Some((it.verb, it.desired.clone()?)))
+            .collect(),
+        is_running,
+        applied: world.former.first().filter(|_| is_running),
+        messages,
+        report: PreflightReport::default(),
+    };
+    check_providers(&mut checks, world, engine, preview).await;
+    if checks.installs(Kind::Standby) {
+        let is_new = checks.created().any(|it| it.spec.kind() == Kind::Standby);
+        if let Err(error) = world.hosts.standby_setup(is_new) {
+            checks.report.problems.push(PreflightProblem {
+what: error.detail,
+fix: "standbys need `--state s3://BUCKET/PREFIX`, and their credentials directory; a \
+                      relative path starts at the current directory".to_owned(),
+});
+        }
+    }
+    let report = check_locally(checks).await;
+    messages.notes(&report.notes);
+    report.problems
+}
+
+/// Checks whether this computer has everything that is needed to create the whole cluster.
+pub(crate) async fn check_manifest(
+    manifest: &Arc<Manifest>,
+    hosts: &Arc<MachineAdapter>,
+    messages: Messages,
+) -> PreflightReport {
+    let mut checks = Checks {
+        manifest,
+        hosts,
+        steps: Vec::new(),
+        is_running: false,
+        applied: None,
+        messages,
+        report: PreflightReport::default(),
+    };
+    match resolve_desired(manifest, TopologyInputs::default(), &Observation::default()) {
+        Ok(desired) => checks
+            .steps
+            .extend(desired.resources().map(|it| (Verb::Create, Arc::clone(it)))),
+        Err(_) => checks
+            .report
+            .unchecked("what the nodes need", "the mesh has too few addresses"),
+    }
+    check_locally(checks).await
+}
+
+async fn check_providers(
+    checks: &mut Checks<'_>,
+    world: &RealWorld,
+    engine: &Engine,
+    preview: &Preview,
+) {
     for (name, adapter) in &world.adapters {
-        let here = created
-            .iter()
-            .filter(|resource| *resource.provider == **name);
+        let here = checks
+            .created()
+            .filter(|it| *it.provider == **name && it.spec.kind().at_provider());
         let here: Vec<_> = here.cloned().collect();
+        let mut found = PreflightReport::default();
         if !here.is_empty() {
-            problems.extend(retry::preflight(&**adapter, &here).await);
+            found = retry::preflight(&**adapter, &here).await;
         } else if let Some((fault, wanted)) = engine.unreachable_provider(name, preview) {
-            let found = adapter.preflight(&wanted).await;
-            problems.extend(if found.is_empty() {
-                vec![PreflightProblem {
+            found = adapter.preflight(&wanted).await;
+            if found.problems.is_empty() {
+                found.problems.push(PreflightProblem {
                     what: format!("provider {name}: {fault}"),
                     fix: "make sure that it can be reached from here, and run the command again"
                         .to_owned(),
-                }]
-            } else {
-                found
-            });
+                });
+            }
         }
+        for note in &mut found.notes {
+            *note = format!("provider {name}: {note}");
+        }
+        checks.add(found, checks.changes_provider(name));
     }
-    let has_step = |verb| {
-        let mut steps = preview.plan.steps.iter();
-        steps.any(|it| it.kind == Kind::Standby && it.verb == verb)
-    };
-    if has_step(Verb::Create) || has_step(Verb::Update) {
-        let setup = world.hosts.standby_setup(has_step(Verb::Create));
-        problems.extend(setup.err().map(|error| PreflightProblem {
-            what: error.detail,
-            fix: "standbys need `--state s3://BUCKET/PREFIX`, and their credentials directory; a relative path starts at the \
-                  current directory".to_owned(),
-        }));
+}
+
+async fn check_locally(mut checks: Checks<'_>) -> PreflightReport {
+    let pools = &checks.manifest.spec.node_pools;
+    // The key for an existing host is tested by logging in.
+    let mut at_providers = pools.iter().filter(|pool| pool.hosts.is_empty());
+    if at_providers.any(|pool| checks.requests_machines(pool)) {
+        let ssh = checks.manifest.spec.ssh.clone();
+        let found = tokio::task::spawn_blocking(move || check_login_key(&ssh)).await;
+        checks.report.merge(found.expect("a check does not panic"));
     }
-    problems.extend(host_settings::missing_sources(
-        &world.manifest,
-        &preview.plan,
-        messages,
-    ));
-    problems.extend(files::missing_files(world, &preview.plan, messages).await);
-    problems
+    agents::check(&mut checks).await;
+    host_settings::check(&mut checks);
+    files::check(&mut checks).await;
+    downloads::check(&mut checks).await;
+    checks.report
 }

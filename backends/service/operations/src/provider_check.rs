@@ -4,8 +4,8 @@
 use crate::context::ClusterContext;
 use crate::error::OperationError;
 use crate::world::{Logins, OpenedProviders};
-use crate::{runtime, state};
-use quorate_adapter_contract::{PreflightProblem, ProviderAdapter};
+use crate::{preflight, runtime, state};
+use quorate_adapter_contract::{PreflightProblem, PreflightReport, ProviderAdapter};
 use quorate_hosts::MachineAdapter;
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{AdapterId, Call, IdempotencyKey, Reply, Verb};
@@ -18,15 +18,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::task::JoinSet;
 
-/// Problems by the name of the provider that has them.
-pub type FoundProblems = BTreeMap<String, Vec<PreflightProblem>>;
+/// Problems and notes by the name of their provider.
+pub type FoundProblems = BTreeMap<String, PreflightReport>;
 
 /// The result of testing the providers of a manifest.
 pub struct ProviderCheck {
     /// The problems of each provider.
     pub found: FoundProblems,
     /// Problems that belong to no single provider.
-    pub common: Vec<PreflightProblem>,
+    pub common: PreflightReport,
     /// The account that each provider uses.
     pub logins: Arc<Logins>,
 }
@@ -37,8 +37,14 @@ pub fn check(context: &ClusterContext) -> Result<ProviderCheck, OperationError> 
     let opened = OpenedProviders::open(&context.manifest, store.as_ref(), context.agent.as_deref());
     let opened = opened.map_err(OperationError::Problems)?;
     drop(store);
-    let (common, logins) = (opened.problems.clone(), Arc::clone(&opened.logins));
-    let found = runtime::until_stopped(context.messages, test_all(&context.manifest, opened))?;
+    let mut common = PreflightReport::from(opened.problems.clone());
+    let (hosts, logins) = (Arc::clone(&opened.hosts), Arc::clone(&opened.logins));
+    let (manifest, messages) = (&context.manifest, context.messages);
+    let found = runtime::until_stopped(messages, async {
+        let found = test_all(manifest, opened).await;
+        common.merge(preflight::check_manifest(manifest, &hosts, messages).await);
+        found
+    })?;
     Ok(ProviderCheck {
         found,
         common,
@@ -52,7 +58,7 @@ pub(crate) async fn test_all(manifest: &Arc<Manifest>, opened: OpenedProviders) 
     let mut tests = JoinSet::new();
     for (name, adapter) in opened.adapters {
         match adapter {
-            Err(problems) => drop(found.insert(name.to_string(), problems)),
+            Err(problems) => drop(found.insert(name.to_string(), problems.into())),
             Ok(adapter) => {
                 let manifest = Arc::clone(manifest);
                 tests.spawn(async move {
@@ -71,12 +77,12 @@ pub(crate) async fn test_all(manifest: &Arc<Manifest>, opened: OpenedProviders) 
         );
         tests.spawn(async move {
             let problem = test_host(&hosts, &machine, &login).await;
-            (provider, Vec::from_iter(problem))
+            (provider, Vec::from_iter(problem).into())
         });
     }
     while let Some(tested) = tests.join_next().await {
         let (name, problems) = tested.expect("a test does not panic");
-        found.entry(name).or_default().extend(problems);
+        found.entry(name).or_default().merge(problems);
     }
     found
 }
@@ -87,7 +93,7 @@ async fn test_provider(
     manifest: &Arc<Manifest>,
     name: &Arc<str>,
     adapter: &dyn ProviderAdapter,
-) -> Vec<PreflightProblem> {
+) -> PreflightReport {
     let list = Call {
         adapter: AdapterId::Provider(Arc::clone(name)),
         verb: Verb::List,
@@ -112,17 +118,18 @@ async fn test_provider(
             return vec![PreflightProblem {
                 what: full.to_string().replace(&format!(": {}", full.fix), ""),
                 fix: full.fix,
-            }];
+            }]
+            .into();
         }
     };
-    let mut problems = adapter.preflight(&here).await;
-    if let Some(error) = unlisted.filter(|_| problems.is_empty()) {
-        problems.push(PreflightProblem {
+    let mut report = adapter.preflight(&here).await;
+    if let Some(error) = unlisted.filter(|_| report.problems.is_empty()) {
+        report.problems.push(PreflightProblem {
             what: format!("provider {name}: {error}"),
             fix: "make sure that it can be reached from here, and run the command again".to_owned(),
         });
     }
-    problems
+    report
 }
 
 fn wanted_at(

@@ -3,7 +3,7 @@
 //!
 //! The engine repeats its own calls. Adapters never repeat anything.
 
-use quorate_adapter_contract::{Owner, PreflightProblem, ProviderAdapter};
+use quorate_adapter_contract::{Owner, PreflightProblem, PreflightReport, ProviderAdapter};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::Resource;
 use std::sync::Arc;
@@ -22,10 +22,10 @@ const PAUSES: [Duration; 4] = [
 pub(crate) async fn preflight(
     adapter: &dyn ProviderAdapter,
     wanted: &[Arc<Resource>],
-) -> Vec<PreflightProblem> {
+) -> PreflightReport {
     for pause in PAUSES {
         let found = adapter.preflight(wanted).await;
-        if !found.iter().any(PreflightProblem::may_pass) {
+        if !found.problems.iter().any(PreflightProblem::may_pass) {
             return found;
         }
         sleep(pause).await;
@@ -77,10 +77,7 @@ mod tests {
             panic!("only the engine makes calls")
         }
 
-        fn preflight<'a>(
-            &'a self,
-            _wanted: &'a [Arc<Resource>],
-        ) -> BoxFuture<'a, Vec<PreflightProblem>> {
+        fn preflight<'a>(&'a self, _wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
             let problem = self.answer().err().map(|class| PreflightProblem {
                 what: class.to_string(),
                 fix: match class {
@@ -88,7 +85,7 @@ mod tests {
                     _ => "give a valid token".to_owned(),
                 },
             });
-            Box::pin(ready(Vec::from_iter(problem)))
+            Box::pin(ready(Vec::from_iter(problem).into()))
         }
 
         fn owners(&self) -> BoxFuture<'_, Result<Vec<Owner>, ApiError>> {
@@ -100,8 +97,8 @@ mod tests {
     #[tokio::test]
     async fn missing_answers_are_asked_for_again_and_refusals_are_not() {
         let provider = ForgetfulProvider::default();
-        assert_eq!(preflight(&provider, &[]).await, []);
-        assert_eq!(preflight(&provider, &[]).await.len(), 1);
+        assert_eq!(preflight(&provider, &[]).await.problems, []);
+        assert_eq!(preflight(&provider, &[]).await.problems.len(), 1);
         assert_eq!(provider.asked.load(Ordering::Relaxed), 3);
         let provider = ForgetfulProvider::default();
         assert_eq!(owners(&provider).await, Ok(Vec::new()));

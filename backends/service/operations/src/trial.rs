@@ -130,11 +130,11 @@ impl<'a> ProviderTrial<'a> {
         result
             .problems
             .extend(opened.problems.iter().map(problem_text));
-        for (provider, problems) in runtime::until_stopped(
+        for (provider, report) in runtime::until_stopped(
             self.cluster.messages,
             provider_check::test_all(&self.cluster.manifest, opened),
         )? {
-            let texts: Vec<_> = problems.iter().map(problem_text).collect();
+            let texts: Vec<_> = report.problems.iter().map(problem_text).collect();
             let outcome = texts
                 .is_empty()
                 .then_some(())

@@ -6,11 +6,13 @@
 mod accounts;
 mod adapters;
 mod credentials;
+mod login_key;
 mod opened;
 mod ssh_access;
 
 pub use accounts::Logins;
 pub use credentials::{provider_secrets, token as provider_token};
+pub(crate) use login_key::check_login_key;
 pub(crate) use opened::{OpenedProviders, StoredCluster};
 
 use crate::former_manifests::{initial_manifest, recent_manifests};

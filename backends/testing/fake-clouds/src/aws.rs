@@ -9,6 +9,7 @@
 //! Missing: volumes and their quotas, several instances in one request, key pairs, elastic addresses,
 //! network interfaces of their own, pages, and IAM's permissions. Route 53 is another service.
 
+mod account_limits;
 mod catalog;
 mod form;
 mod groups;
@@ -52,12 +53,13 @@ pub(crate) const API: ServedApi = ServedApi {
 /// An account has no limit for all requests together: see `limits.rs`.
 const NO_LIMIT: (u32, Span) = (u32::MAX, Span(1));
 
-/// The header with the action of a request to Systems Manager.
+/// The header with the action of a request in the JSON protocol.
 const TARGET: &str = "x-amz-target";
 
 pub(crate) struct FakeAws {
     account: FakeAccount,
     store: Ec2Store,
+    free_plan: bool,
     regions: &'static [&'static str],
     /// None if the settings have a limit of their own.
     limits: Option<ActionLimits>,
@@ -89,6 +91,7 @@ impl FakeAws {
         };
         Self {
             account: FakeAccount::new(&settings, calendar, ProviderKind::Aws),
+            free_plan: settings.free_plan,
             store: Ec2Store::new(settings.addresses),
             regions: &catalog::REGIONS[..settings.regions.min(catalog::REGIONS.len())],
             limits: (!own_limit).then(ActionLimits::default),
@@ -277,6 +280,8 @@ impl VendorModel for FakeAws {
         };
         let as_json = request.headers.contains_key(TARGET);
         let outcome = admitted.map_err(refusal).and_then(|()| match as_json {
+            true if action == "GetServiceQuota" => self.service_quota(&request.body),
+            true if action == "GetAccountPlanState" => Ok(self.plan_state()),
             true => parameter(region, &request.body),
             false => self.route(&mut context, region, action),
         });

@@ -60,6 +60,8 @@ pub struct FakeCloudSettings {
     pub limit: Option<(u32, Span)>,
     /// The maximum number of machines; by default none.
     pub machines: Option<u32>,
+    /// Whether an AWS account is on the Free plan, which allows only some instance types.
+    pub free_plan: bool,
     /// The most regions that an AWS account has; by default all that are simulated.
     pub regions: usize,
     /// Where the public addresses of machines come from. By default they are on loopback, so that
@@ -80,6 +82,7 @@ impl FakeCloudSettings {
             seed: 1,
             limit: None,
             machines: None,
+            free_plan: false,
             regions: usize::MAX,
             addresses: vendor.loopback(),
             faults: Vec::new(),

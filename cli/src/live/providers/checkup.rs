@@ -4,7 +4,7 @@ use crate::args::ClusterArgs;
 use crate::exit::Exit;
 use crate::live::{STDERR, fail, read_context};
 use crate::terminal;
-use quorate_adapter_contract::PreflightProblem;
+use quorate_adapter_contract::{PreflightProblem, PreflightReport};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::count_text;
 use quorate_operations::provider_check::{self, FoundProblems, ProviderCheck};
@@ -30,11 +30,17 @@ pub(crate) fn run(wanted: &ClusterArgs, as_json: bool) -> Exit {
         terminal::print(&report(&manifest, &logins, &found, &common));
     } else {
         terminal::print(&summary(&manifest, &logins, &found));
-        let each = found.values().flatten();
-        let all: Vec<_> = common.iter().chain(each).cloned().collect();
+        STDERR.notes(&common.notes);
+        for (name, report) in &found {
+            for note in &report.notes {
+                STDERR.line(&format!("note: provider {name}: {note}"));
+            }
+        }
+        let each = found.values().flat_map(|it| &it.problems);
+        let all: Vec<_> = common.problems.iter().chain(each).cloned().collect();
         STDERR.problems(&all);
     }
-    match common.is_empty() && found.values().all(Vec::is_empty) {
+    match common.problems.is_empty() && found.values().all(|it| it.problems.is_empty()) {
         true => Exit::Fine,
         false => Exit::Failed,
     }
@@ -44,7 +50,7 @@ fn report(
     manifest: &Manifest,
     logins: &Logins,
     found: &FoundProblems,
-    common: &[PreflightProblem],
+    common: &PreflightReport,
 ) -> String {
     let shown = |problems: &[PreflightProblem]| -> Vec<Value> {
         let each = problems.iter();
@@ -52,21 +58,28 @@ fn report(
             .collect()
     };
     let providers = manifest.spec.providers.iter().map(|provider| {
-        let problems = found.get(&provider.name).map_or(&[][..], Vec::as_slice);
+        let found = found.get(&provider.name).cloned().unwrap_or_default();
         let account = logins.account(&provider.name);
-        json!({ "name": provider.name, "type": provider.kind, "account": account, "problems": shown(problems) })
+        json!({
+            "name": provider.name,
+            "type": provider.kind,
+            "account": account,
+            "problems": shown(&found.problems),
+            "notes": found.notes,
+        })
     });
     let report = json!({
         "cluster": manifest.metadata.name,
         "providers": providers.collect::<Vec<Value>>(),
-        "problems": shown(common),
+        "problems": shown(&common.problems),
+        "notes": common.notes,
     });
     format!("{report:#}\n")
 }
 
 fn summary(manifest: &Manifest, logins: &Logins, found: &FoundProblems) -> String {
     let rows = manifest.spec.providers.iter().map(|provider| {
-        let problems = found.get(&provider.name).map_or(0, Vec::len);
+        let problems = found.get(&provider.name).map_or(0, |it| it.problems.len());
         let result = match problems {
             0 => "ready".to_owned(),
             count => count_text(count, "problem"),

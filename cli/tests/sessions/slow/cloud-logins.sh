@@ -64,7 +64,7 @@ again
 machine='count: 1, provider: p, region: RegionOne, machineType: m1.small, image: debian-12'
 manifest '{ name: p, type: openstack }' \
   "{ name: a, $machine, roles: [control-plane, worker] }, { name: lb, $machine, roles: [load-balancer] }" \
-  'kubernetes: { version: 1.35.2 }
+  'kubernetes: { version: 1.35.2, cni: { name: bridge } }
   loadBalancers: [{ name: front, pools: [lb], roles: [{ name: https, kind: ingress, port: 443, targetPort: 30443 }] }]
   dns: [{ provider: p, zone: example.com, hostname: shop, loadBalancer: front }]'
 refused 'use a DNS provider of another type' ready

@@ -14,7 +14,7 @@ impl ConformanceRun<'_> {
         self.expect(list.is_empty(), || {
             format!("the account is not empty at first: {list:?}")
         });
-        let problems = provider.preflight(&self.sample.resources).await;
+        let problems = provider.preflight(&self.sample.resources).await.problems;
         self.expect(problems.is_empty(), || {
             format!("preflight reports problems of a valid manifest: {problems:?}")
         });

@@ -20,7 +20,7 @@ impl ConformanceRun<'_> {
             });
             before.push(self.until_running(other, resource).await);
         }
-        let problems = provider.preflight(&self.sample.resources).await;
+        let problems = provider.preflight(&self.sample.resources).await.problems;
         self.expect(!problems.is_empty(), || {
             "preflight does not find taken names".to_owned()
         });

@@ -1,7 +1,7 @@
 //! The suite against a provider in memory: a correct one passes, and the suite finds each flaw.
 
 use super::{ConformanceSample, SwitchOff, conform};
-use crate::{BoxFuture, Owner, PreflightProblem, ProviderAdapter};
+use crate::{BoxFuture, Owner, PreflightProblem, PreflightReport, ProviderAdapter};
 use ipnet::Ipv4Net;
 use quorate_model::call::{
     AdapterId, ApiError, Call, CallResult, ErrorClass, MachineState, ProviderResource, Reply, Verb,
@@ -203,10 +203,7 @@ impl ProviderAdapter for MemoryProvider {
         Box::pin(async move { self.answer(call) })
     }
 
-    fn preflight<'a>(
-        &'a self,
-        wanted: &'a [Arc<Resource>],
-    ) -> BoxFuture<'a, Vec<PreflightProblem>> {
+    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
         Box::pin(async move {
             let account = self.account.lock().unwrap();
             let taken = |resource: &&Arc<Resource>| {
@@ -219,8 +216,8 @@ impl ProviderAdapter for MemoryProvider {
                 fix: "another name".to_owned(),
             };
             match self.flaw {
-                ProviderFlaw::BlindPreflight => Vec::new(),
-                _ => taken.map(problem).collect(),
+                ProviderFlaw::BlindPreflight => PreflightReport::default(),
+                _ => Vec::from_iter(taken.map(problem)).into(),
             }
         })
     }

@@ -7,7 +7,7 @@ use crate::adapter::{
     wanted_any_record_set, without_last_dot,
 };
 use hickory_proto::rr::Name;
-use quorate_adapter_contract::{BoxFuture, NoteHandler, Owner, PreflightProblem, ProviderAdapter};
+use quorate_adapter_contract::{BoxFuture, NoteHandler, Owner, PreflightReport, ProviderAdapter};
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, ProviderResource, Reply, Verb};
 use quorate_model::resource::Resource;
 use quorate_vendor_http::http::unless_missing;
@@ -266,11 +266,8 @@ impl<A: HostedZoneApi> ProviderAdapter for HostedAdapter<A> {
         Box::pin(self.answer(call))
     }
 
-    fn preflight<'a>(
-        &'a self,
-        wanted: &'a [Arc<Resource>],
-    ) -> BoxFuture<'a, Vec<PreflightProblem>> {
-        Box::pin(self.problems(wanted))
+    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
+        Box::pin(async move { self.problems(wanted).await.into() })
     }
 
     fn watch(self: Arc<Self>, note: NoteHandler) -> BoxFuture<'static, ()> {

@@ -1,6 +1,6 @@
 //! One provider for machines and names, whose adapters know nothing of each other.
 
-use quorate_adapter_contract::{BoxFuture, NoteHandler, Owner, PreflightProblem, ProviderAdapter};
+use quorate_adapter_contract::{BoxFuture, NoteHandler, Owner, PreflightReport, ProviderAdapter};
 use quorate_model::call::{AdapterLimits, ApiError, Call, CallResult, Reply, Verb};
 use quorate_model::resource::{Kind, Resource};
 use std::collections::BTreeSet;
@@ -42,18 +42,15 @@ impl ProviderAdapter for MachinesAndDns {
         Box::pin(self.answer(call))
     }
 
-    fn preflight<'a>(
-        &'a self,
-        wanted: &'a [Arc<Resource>],
-    ) -> BoxFuture<'a, Vec<PreflightProblem>> {
+    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
         Box::pin(async move {
             let is_name = |it: &&Arc<Resource>| it.spec.kind() == Kind::RecordSet;
             let names: Vec<_> = wanted.iter().filter(is_name).cloned().collect();
             let others = wanted.iter().filter(|it| !is_name(it));
             let others: Vec<_> = others.cloned().collect();
-            let mut problems = self.machines.preflight(&others).await;
-            problems.extend(self.names.preflight(&names).await);
-            problems
+            let mut report = self.machines.preflight(&others).await;
+            report.merge(self.names.preflight(&names).await);
+            report
         })
     }
 

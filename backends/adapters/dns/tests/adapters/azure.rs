@@ -284,7 +284,7 @@ async fn advice_on_a_duplicate_zone_helps() {
     let advice = format!("delete {ZONE_ID} or {duplicate}");
     azure.zone().duplicate = Some(duplicate);
     let (adapter, www) = (azure.adapter(1), record("www.example.test", ZONE, 60, &[1]));
-    let problems = adapter.preflight(&[Arc::clone(&www)]).await;
+    let problems = adapter.preflight(&[Arc::clone(&www)]).await.problems;
     assert!(problems[0].what.ends_with(&advice), "{problems:?}");
     assert!(!problems[0].fix.contains("create the zone"), "{problems:?}");
     azure.zone().duplicate = None;

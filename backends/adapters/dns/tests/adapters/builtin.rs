@@ -126,7 +126,7 @@ async fn advice_leads_to_a_directory() {
     let directory = place.path().join("missing");
     let provider = provider(&directory, 1);
     let resource = record("www.example.test", "example.test", 30, &[1]);
-    let problems = provider.preflight(&[Arc::clone(&resource)]).await;
+    let problems = provider.preflight(&[Arc::clone(&resource)]).await.problems;
     assert!(problems[0].what.contains("/missing"), "{problems:?}");
     advises(&provider, &resource, "that the directory exists").await;
     std::fs::create_dir(directory).unwrap();

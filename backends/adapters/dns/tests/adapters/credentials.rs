@@ -45,7 +45,7 @@ impl Logins<'_> {
             ["www.example.test", "api.example.test"].map(|name| record(name, ZONE, 60, &[1]));
         // The variables do not count while the field is set.
         let refused = adapter(Some(self.refused), self.variables);
-        let problems = refused.preflight(&[Arc::clone(&www)]).await;
+        let problems = refused.preflight(&[Arc::clone(&www)]).await.problems;
         let names: Vec<_> = self.variables.iter().map(|(name, _)| *name).collect();
         let advice = format!(
             "`credentials` or, without that field, in {}",

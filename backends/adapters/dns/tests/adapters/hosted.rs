@@ -172,7 +172,10 @@ async fn records_of_others_are_kept_and_changes_are_repaired() {
     let refused = adapter.call(&call(Verb::Create, &taken, true)).await;
     assert_eq!(refused.unwrap_err().class, ErrorClass::Exists);
     let no_zone = record("www.other.test", "other.test", 30, &[1]);
-    let problems = adapter.preflight(&[Arc::clone(&taken), no_zone]).await;
+    let problems = adapter
+        .preflight(&[Arc::clone(&taken), no_zone])
+        .await
+        .problems;
     assert_eq!(problems.len(), 2, "{problems:?}");
     assert_eq!(account.kinds_at("taken.example.test"), ["MX"]);
     advises(&adapter, &taken, TAKEN_FIX).await;

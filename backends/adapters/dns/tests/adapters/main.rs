@@ -106,7 +106,7 @@ fn sample(other: &dyn ProviderAdapter, secrets: Vec<String>) -> ConformanceSampl
 
 /// Asserts that the only problem of a record set comes with this advice.
 async fn advises(adapter: &dyn ProviderAdapter, resource: &Arc<Resource>, advice: &str) {
-    let problems = adapter.preflight(&[Arc::clone(resource)]).await;
+    let problems = adapter.preflight(&[Arc::clone(resource)]).await.problems;
     assert!(
         problems.len() == 1 && problems[0].fix.contains(advice),
         "{problems:?}"
@@ -115,7 +115,10 @@ async fn advises(adapter: &dyn ProviderAdapter, resource: &Arc<Resource>, advice
 
 /// Asserts that a record set has no problem and can be created.
 async fn creates(adapter: &dyn ProviderAdapter, resource: &Arc<Resource>) {
-    assert_eq!(adapter.preflight(&[Arc::clone(resource)]).await, []);
+    assert_eq!(
+        adapter.preflight(&[Arc::clone(resource)]).await.problems,
+        []
+    );
     adapter
         .call(&call(Verb::Create, resource, true))
         .await

@@ -147,7 +147,7 @@ async fn unwritable_name_server_is_reported_and_others_are_written() {
     fs::remove_dir(&places[1]).unwrap();
     let provider = provider(1, &texts(&places));
     let www = record("www.example.test", "example.test", 30, &[1, 2]);
-    let problems = provider.preflight(&[Arc::clone(&www)]).await;
+    let problems = provider.preflight(&[Arc::clone(&www)]).await.problems;
     assert!(problems[0].what.contains("two"), "{problems:?}");
     let made = provider.call(&call(Verb::Create, &www, true)).await;
     assert_eq!(made.unwrap_err().class, ErrorClass::Invalid);
@@ -164,5 +164,5 @@ async fn no_reachable_name_server_is_an_error() {
         let error = provider.call(&call(verb, &www, true)).await.unwrap_err();
         assert_eq!(error.class, ErrorClass::Retryable, "{error}");
     }
-    assert_eq!(provider.preflight(&[www]).await.len(), 1);
+    assert_eq!(provider.preflight(&[www]).await.problems.len(), 1);
 }

@@ -87,7 +87,7 @@ impl<M: VendorModel> Vendor<M> {
         assert_eq!(refused.class, ErrorClass::Invalid, "{refused}");
         crate::advises(&self.adapter(1, open), &resource, "set `createZone`").await;
         let adapter = self.adapter_with(1, open, &[ZONE.to_owned()]);
-        assert_eq!(adapter.preflight(&[resource]).await, []);
+        assert_eq!(adapter.preflight(&[resource]).await.problems, []);
         let made = adapter.call(&create).await;
         assert!(matches!(made, Ok(Reply::Exists(_))), "{made:?}");
     }

@@ -14,13 +14,17 @@ pub(super) const DIALECT: ApiDialect = ApiDialect {
     token_fix: KEY_FIX,
     answers: ResponseFormat::Xml { items: &["item"] },
     refusal,
-    meaning: |refusal| meaning(&refusal.code),
+    meaning: |refusal| match refusal.message.contains("not eligible for Free Tier") {
+        // Its code, InvalidParameterCombination, has many other causes.
+        true => Some(RefusalMeaning::Fix(ErrorClass::Invalid, FREE_PLAN_FIX)),
+        false => meaning(&refusal.code),
+    },
     // Its requests are forms, so pages are read by `query.rs`.
     next_page: |_| None,
     reset: RateLimitReset::BucketFull,
 };
 
-/// Systems Manager, which knows the newest image of a distribution.
+/// The services that use the JSON protocol, such as Systems Manager and Service Quotas.
 pub(super) const PARAMETERS: ApiDialect = ApiDialect {
     answers: ResponseFormat::Json,
     refusal: |body| {
@@ -39,6 +43,9 @@ pub(super) const PARAMETERS: ApiDialect = ApiDialect {
 /// EC2 has one code for a session that has ended and for a signature of another time.
 const CLOCK_FIX: &str = "if you use temporary keys, for example from single sign-on, they have expired: get new \
      ones; otherwise, correct this machine's clock";
+
+pub(super) const FREE_PLAN_FIX: &str = "choose a `machineType` that the Free plan allows, such as c7i-flex.large or \
+     m7i-flex.large, or upgrade the account to the Paid plan in the AWS Billing console";
 
 const PERMISSION_FIX: &str = "give the user the permissions that the manual lists for AWS";
 
@@ -85,7 +92,7 @@ pub(super) fn meaning(code: &str) -> Option<RefusalMeaning> {
         "MaxSpotInstanceCountExceeded" | "InsufficientFreeAddressesInSubnet" => Quota,
         "InvalidAMIID.NotFound" | "InvalidAMIID.Unavailable" => Invalid,
         "InvalidPlacementGroup.Unknown" | "Gateway.NotAttached" => NotFound,
-        "ParameterNotFound" | "ParameterVersionNotFound" => NotFound,
+        "ParameterNotFound" | "ParameterVersionNotFound" | "ResourceNotFoundException" => NotFound,
         _ if code.ends_with("LimitExceeded") || code.ends_with("LimitsExceeded") => Quota,
         _ if code.ends_with(".NotFound") => NotFound,
         _ => return None,

@@ -17,6 +17,7 @@ pub(super) fn limit<'a>(request: &HttpRequest<'a>) -> Option<ApiRequestLimit<'a>
         "RunInstances" | "StartInstances" => (5, 2),
         "CreateTags" | "DeleteTags" => (100, 10),
         "TerminateInstances" => (100, 5),
+        "GetServiceQuota" => (5, 5),
         "GetParameter" => (40, 40),
         _ if action.starts_with("Describe") => (100, 20),
         _ => (50, 5),

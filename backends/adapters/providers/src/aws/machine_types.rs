@@ -3,8 +3,10 @@
 use super::AwsAdapter;
 use super::query::Parameters;
 use crate::cloud::MachineTypeOffer;
+use quorate_adapter_contract::PreflightReport;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::{Resource, ResourceSpec};
+use quorate_vendor_http::http::from_text;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,6 +16,23 @@ use std::sync::Arc;
 pub(super) struct InstanceType {
     instance_type: String,
     processor_info: Processor,
+    v_cpu_info: Option<VcpuInfo>,
+    free_tier_eligible: Option<String>,
+}
+
+#[derive(Deserialize)]
+struct VcpuInfo {
+    #[serde(rename = "defaultVCpus", deserialize_with = "from_text")]
+    count: u64,
+}
+
+/// A machine that is to be created, with the properties of its instance type.
+pub(super) struct NewMachine<'a> {
+    pub(super) region: &'a str,
+    pub(super) machine_type: &'a str,
+    pub(super) spot: bool,
+    pub(super) vcpus: Option<u64>,
+    pub(super) needs_paid_plan: bool,
 }
 
 #[derive(Deserialize)]
@@ -49,11 +68,7 @@ pub(super) async fn machine_types(
     let mut offers = BTreeMap::<String, MachineTypeOffer>::new();
     for (region, types) in regions {
         let types: Vec<&str> = types.into_iter().collect();
-        let query = Parameters::default().filter("instance-type", &types);
-        let (action, clients) = ("DescribeInstanceTypes", &cloud.vendor().clients);
-        let found = clients
-            .describe(region, action, "instanceTypeSet", &query)
-            .await?;
+        let found = describe(cloud, region, &types).await?;
         for shown in found.into_iter().map(offer) {
             let known = offers.entry(shown.name.clone()).or_insert(shown);
             known
@@ -63,6 +78,59 @@ pub(super) async fn machine_types(
         }
     }
     Ok(offers.into_values().collect())
+}
+
+async fn describe(
+    cloud: &AwsAdapter,
+    region: &str,
+    types: &[&str],
+) -> Result<Vec<InstanceType>, ApiError> {
+    let query = Parameters::default().filter("instance-type", types);
+    let (action, clients) = ("DescribeInstanceTypes", &cloud.vendor().clients);
+    clients
+        .describe(region, action, "instanceTypeSet", &query)
+        .await
+}
+
+/// Looks up the type of each machine. Unknown types are omitted, because another check reports them.
+pub(super) async fn described<'a>(
+    cloud: &AwsAdapter,
+    machines: &'a [Arc<Resource>],
+    report: &mut PreflightReport,
+) -> Result<Vec<NewMachine<'a>>, ApiError> {
+    let mut groups = BTreeMap::<(&str, &str), Vec<bool>>::new();
+    for machine in machines {
+        if let ResourceSpec::Machine {
+            region,
+            machine_type,
+            spot,
+            ..
+        } = &machine.spec
+        {
+            groups
+                .entry((region, machine_type))
+                .or_default()
+                .push(*spot);
+        }
+    }
+    let mut all = Vec::new();
+    for ((region, machine_type), spots) in groups {
+        let Some(found) = describe(cloud, region, &[machine_type]).await?.pop() else {
+            continue;
+        };
+        if zones_with(cloud, region, machine_type).await?.is_empty() {
+            let reason = "AWS lists none; this requires ec2:DescribeInstanceTypeOfferings";
+            report.unchecked(&format!("the zones that offer {machine_type}"), reason);
+        }
+        all.extend(spots.into_iter().map(|spot| NewMachine {
+            region,
+            machine_type,
+            spot,
+            vcpus: found.v_cpu_info.as_ref().map(|it| it.count),
+            needs_paid_plan: found.free_tier_eligible.as_deref() == Some("false"),
+        }));
+    }
+    Ok(all)
 }
 
 /// A type as the list shows it.

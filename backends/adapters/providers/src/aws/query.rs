@@ -110,7 +110,10 @@ impl AwsClients {
         region: &str,
         dialect: ApiDialect,
     ) -> Result<ApiClient, PreflightProblem> {
-        let own = || format!("https://{service}.{region}.{}", domain(region));
+        let own = || match service {
+            "freetier" => format!("https://{service}.{region}.api.aws"),
+            _ => format!("https://{service}.{region}.{}", domain(region)),
+        };
         let endpoint = self.endpoint.clone().unwrap_or_else(own);
         let signature = AwsSignature {
             key: self.key.clone(),
@@ -127,10 +130,9 @@ impl AwsClients {
         if let Some(client) = open.get(&place) {
             return Ok(Arc::clone(client));
         }
-        let dialect = if service == "ssm" {
-            PARAMETERS
-        } else {
-            DIALECT
+        let dialect = match service {
+            "ec2" | "sts" => DIALECT,
+            _ => PARAMETERS,
         };
         let client = self.connect(service, region, dialect);
         let client = client.map_err(|it| ApiError::new(ErrorClass::Invalid, it.what))?;
@@ -212,6 +214,28 @@ impl AwsClients {
         Ok(typed_field(identity, "Account").map_err(|error| error.of(action))?)
     }
 
+    /// Sends a read-only action to a service that uses the JSON protocol.
+    pub(super) async fn read_json(
+        &self,
+        service: &'static str,
+        region: &str,
+        target: &str,
+        body: &Value,
+    ) -> Result<Value, ApiError> {
+        let content_type = match service {
+            "freetier" => "application/x-amz-json-1.0",
+            _ => "application/x-amz-json-1.1",
+        };
+        let request = HttpRequest {
+            headers: &[("content-type", content_type), ("x-amz-target", target)],
+            body: ApiBody::Json(body),
+            changes: false,
+            action: target.rsplit('.').next(),
+            ..HttpRequest::change(Method::POST, "/")
+        };
+        Ok(self.client(service, region)?.send(request).await?.body)
+    }
+
     /// A public parameter of Systems Manager; `None` if there is none of this name.
     pub(super) async fn parameter(
         &self,
@@ -219,22 +243,12 @@ impl AwsClients {
         name: &str,
     ) -> Result<Option<String>, ApiError> {
         let body = json!({ "Name": name });
-        let request = HttpRequest {
-            headers: &[
-                ("content-type", "application/x-amz-json-1.1"),
-                ("x-amz-target", "AmazonSSM.GetParameter"),
-            ],
-            body: ApiBody::Json(&body),
-            changes: false,
-            action: Some("GetParameter"),
-            ..HttpRequest::change(Method::POST, "/")
-        };
-        let response = self.client("ssm", region)?.send(request).await;
-        let response = unless_missing(response)?;
+        let response = self.read_json("ssm", region, "AmazonSSM.GetParameter", &body);
+        let response = unless_missing(response.await)?;
         let Some(response) = response else {
             return Ok(None);
         };
-        let parameter: PublicParameter = typed_field(&response.body, "Parameter")?;
+        let parameter: PublicParameter = typed_field(&response, "Parameter")?;
         Ok(Some(parameter.value))
     }
 }

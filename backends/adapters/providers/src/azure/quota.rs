@@ -2,7 +2,7 @@
 
 use super::{AzureAdapter, arm};
 use crate::cloud::QuotaNeed;
-use quorate_adapter_contract::PreflightProblem;
+use quorate_adapter_contract::{PreflightProblem, PreflightReport};
 use quorate_model::call::ApiError;
 use quorate_model::catalog::normal_name;
 use quorate_model::resource::{Resource, ResourceSpec};
@@ -26,13 +26,14 @@ struct UsageName {
     value: String,
 }
 
-/// Regions in which new machines need more cores than are left, or have no zone.
-pub(super) async fn problems(
+/// Reports regions in which new machines need more cores than are left, or have no zone.
+pub(super) async fn check(
     cloud: &AzureAdapter,
     machines: &[Arc<Resource>],
-) -> Result<Vec<PreflightProblem>, ApiError> {
+    report: &mut PreflightReport,
+) -> Result<(), ApiError> {
     let closed = machines.iter().filter_map(|it| closed_zones(cloud, it));
-    let mut problems: Vec<_> = closed.collect();
+    report.problems.extend(closed);
     for (region, quotas) in cores(cloud, machines) {
         let usages = format!("Microsoft.Compute/locations/{region}/usages");
         let usages = cloud.vendor().all(&usages);
@@ -42,6 +43,10 @@ pub(super) async fn problems(
                 .iter()
                 .find(|it| it.name.value.eq_ignore_ascii_case(quota))
             else {
+                report.unchecked(
+                    &format!("the quota `{quota}` in {region}"),
+                    "Azure does not list it",
+                );
                 continue;
             };
             let need = QuotaNeed {
@@ -52,10 +57,12 @@ pub(super) async fn problems(
                 used: usage.current_value,
                 limit: usage.limit,
             };
-            problems.extend(need.problem("ask for a higher quota in the Azure portal (Quotas)"));
+            report
+                .problems
+                .extend(need.problem("ask for a higher quota in the Azure portal (Quotas)"));
         }
     }
-    Ok(problems)
+    Ok(())
 }
 
 /// The cores of machines by region and quota. Each family of types has a quota of its own, which does not count

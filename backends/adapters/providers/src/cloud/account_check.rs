@@ -13,7 +13,8 @@ use std::sync::Arc;
 /// What the account has, of every owner.
 pub(super) struct AccountInventory<V> {
     pub(super) regions: Vec<String>,
-    pub(super) types: Vec<MachineTypeOffer>,
+    /// `None` if the account may not list them.
+    pub(super) types: Option<Vec<MachineTypeOffer>>,
     /// Whether each name belongs to this cluster, by kind and name.
     pub(super) names: BTreeMap<(Kind, String), bool>,
     /// Address ranges of networks, by name.
@@ -38,7 +39,7 @@ impl<V: VendorApi> AccountInventory<V> {
     }
 
     fn machine_type(&self, name: &str) -> Option<&MachineTypeOffer> {
-        self.types.iter().find(|it| it.name == name)
+        self.types.iter().flatten().find(|it| it.name == name)
     }
 
     pub(super) fn architecture(&self, resource: &Resource) -> Option<String> {
@@ -203,8 +204,9 @@ impl<V: VendorApi> AccountInventory<V> {
 
     /// Whether the region offers the machine type.
     fn type_problem(&self, machine_type: &str, region: &str) -> Option<PreflightProblem> {
+        let types = self.types.as_ref()?;
         let Some(offered) = self.machine_type(machine_type) else {
-            let names: Vec<_> = self.types.iter().map(|it| it.name.as_str()).collect();
+            let names: Vec<_> = types.iter().map(|it| it.name.as_str()).collect();
             let vendor = V::DIALECT.vendor;
             // Some vendors are asked only about the types of the manifest.
             let fix = match names.is_empty() {
@@ -225,6 +227,7 @@ impl<V: VendorApi> AccountInventory<V> {
         let here: Vec<_> = self
             .types
             .iter()
+            .flatten()
             .filter(is_here)
             .map(|it| &*it.name)
             .collect();

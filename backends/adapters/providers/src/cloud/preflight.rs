@@ -5,8 +5,8 @@
 
 use super::account_check::{AccountInventory, problem};
 use super::choices::with_further_types;
-use super::{CloudAdapter, CloudObject, ImageOffer, ObjectFilter, VendorApi};
-use quorate_adapter_contract::{PreflightProblem, labels};
+use super::{CloudAdapter, CloudObject, ImageOffer, MachineTypeOffer, ObjectFilter, VendorApi};
+use quorate_adapter_contract::{PreflightProblem, PreflightReport, labels};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::{Kind, Resource, ResourceSpec};
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,13 +14,10 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 
 impl<V: VendorApi> CloudAdapter<V> {
-    pub(super) async fn preflight_problems(
-        &self,
-        wanted: &[Arc<Resource>],
-    ) -> Vec<PreflightProblem> {
+    pub(super) async fn preflight_report(&self, wanted: &[Arc<Resource>]) -> PreflightReport {
         match self.find_problems(wanted).await {
             Ok(found) => found,
-            Err(error) => vec![self.account_problem(&error)],
+            Err(error) => vec![self.account_problem(&error)].into(),
         }
     }
 
@@ -42,10 +39,8 @@ impl<V: VendorApi> CloudAdapter<V> {
         problem(format!("provider {name}: {}", error.detail), fix)
     }
 
-    async fn find_problems(
-        &self,
-        wanted: &[Arc<Resource>],
-    ) -> Result<Vec<PreflightProblem>, ApiError> {
+    async fn find_problems(&self, wanted: &[Arc<Resource>]) -> Result<PreflightReport, ApiError> {
+        let mut report = PreflightReport::default();
         // Alone and first, so that a wrong token is reported once.
         let regions = V::list_objects(self, &V::REGIONS, &[]).await?;
         let regions = regions.iter().map(V::region).collect::<Result<Vec<_>, _>>();
@@ -57,7 +52,7 @@ impl<V: VendorApi> CloudAdapter<V> {
             _ => false,
         });
         let all_types = with_further_types(&machines);
-        let account = self.read_account(regions, &all_types).await?;
+        let account = self.read_account(regions, &all_types, &mut report).await?;
         machines.retain(|machine| !account.has(machine));
         let mut found = account.crowded_regions(wanted);
         found.extend(wanted.iter().flat_map(|it| account.problems_of(it)));
@@ -71,23 +66,45 @@ impl<V: VendorApi> CloudAdapter<V> {
         }));
         let kind = self.instance.provider.kind;
         found.extend(self.offered_zones().problems(kind, &machines));
-        found.extend(V::quota_problems(self, &machines).await?);
+        if !machines.is_empty()
+            && let Err(error) = V::check_quotas(self, &machines, &mut report).await
+        {
+            report.unchecked("the quotas", &error.detail);
+        }
+        found.append(&mut report.problems);
         let all_types = with_further_types(&machines);
         found.extend(self.image_problems(&account, &all_types).await?);
         // Machines of a pool have the same ones.
         let found = found.into_iter().map(|it| (it.what, it.fix));
         let found: BTreeMap<_, _> = found.collect();
         let found = found.into_iter().map(|(what, fix)| problem(what, fix));
-        Ok(found.collect())
+        report.problems.extend(found);
+        Ok(report)
+    }
+
+    /// Returns `None` if the account may create machines without being allowed to list their types.
+    async fn read_types(
+        &self,
+        wanted: &[Arc<Resource>],
+        report: &mut PreflightReport,
+    ) -> Result<Option<Vec<MachineTypeOffer>>, ApiError> {
+        match V::machine_types(self, wanted).await {
+            Err(error) if error.class == ErrorClass::Auth && !V::CREATION_READS_TYPES => {
+                report.unchecked("the machine types", &error.detail);
+                Ok(None)
+            }
+            types => types.map(Some),
+        }
     }
 
     async fn read_account(
         &self,
         regions: Vec<String>,
         wanted: &[Arc<Resource>],
+        report: &mut PreflightReport,
     ) -> Result<AccountInventory<V>, ApiError> {
         let (types, machines, networks, firewalls) = tokio::try_join!(
-            V::machine_types(self, wanted),
+            self.read_types(wanted, report),
             self.search(&V::MACHINES, ObjectFilter::All),
             self.search(&V::NETWORKS, ObjectFilter::All),
             self.search(&V::FIREWALLS, ObjectFilter::All),

@@ -5,7 +5,7 @@ use crate::cloud::{
     CloudObject, MachineTypeOffer, MachineView, ObjectFilter, QuotaNeed, VendorApi,
 };
 use quorate_adapter_contract::PreflightProblem;
-use quorate_model::call::{ApiError, ErrorClass, MachineState};
+use quorate_model::call::{ApiError, MachineState};
 use quorate_vendor_http::http::FieldError;
 use serde::Deserialize;
 use std::net::Ipv4Addr;
@@ -99,18 +99,15 @@ pub(super) fn machine_type(size: Size) -> MachineTypeOffer {
     }
 }
 
-/// Whether the account may have so many more droplets. Nothing is known to a token without `account:read`.
+/// Whether the account may have so many more droplets. This requires the scope `account:read`.
 pub(super) async fn limit_problem(
     cloud: &DigitalOceanAdapter,
     new: usize,
 ) -> Result<Option<PreflightProblem>, ApiError> {
-    let account = match cloud.get_one("/v2/account", "account").await {
-        Err(error) if error.class == ErrorClass::Auth => None,
-        response => response?,
-    };
-    let Some(limit) = account.map(|it: Account| it.droplet_limit) else {
-        return Ok(None);
-    };
+    let account: Account = cloud
+        .api()
+        .get_as("/v2/account", &[], Some("account"))
+        .await?;
     let all = cloud.search(&DigitalOceanApi::MACHINES, ObjectFilter::All);
     let need = QuotaNeed {
         region: None,
@@ -118,7 +115,7 @@ pub(super) async fn limit_problem(
         unit: "instances",
         needed: new as u64,
         used: all.await?.len() as u64,
-        limit,
+        limit: account.droplet_limit,
     };
     Ok(need.problem("ask for a higher limit in the settings of the team"))
 }

@@ -6,9 +6,9 @@ use super::GoogleAdapter;
 use super::machines::{has_gpus, ssd_gb};
 use super::requests::read;
 use crate::cloud::QuotaNeed;
-use quorate_adapter_contract::PreflightProblem;
+use quorate_adapter_contract::{PreflightProblem, PreflightReport};
 use quorate_manifest::manifest::ProviderKind;
-use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::call::ApiError;
 use quorate_model::catalog;
 use quorate_model::resource::{Resource, ResourceSpec};
 use serde::Deserialize;
@@ -39,32 +39,52 @@ struct Quota {
     usage: f64,
 }
 
-pub(super) async fn problems(
+pub(super) async fn check(
     cloud: &GoogleAdapter,
     machines: &[Arc<Resource>],
-) -> Result<Vec<PreflightProblem>, ApiError> {
+    report: &mut PreflightReport,
+) -> Result<(), ApiError> {
     let mut regions = BTreeMap::<&str, Vec<&ResourceSpec>>::new();
     for machine in machines {
         if let ResourceSpec::Machine { region, .. } = &machine.spec {
             regions.entry(region).or_default().push(&machine.spec);
         }
     }
-    let mut problems = Vec::new();
     for (name, machines) in &regions {
         let region = read(cloud.api(), &format!("/regions/{name}")).await?;
         let region: WithQuotas = region.unwrap_or_default();
-        problems.extend(problems_in(Some(name), &region.quotas, machines));
+        report
+            .problems
+            .extend(problems_in(Some(name), &region.quotas, machines));
+        note_unknown_cores(&region.quotas, machines, report);
     }
     let all: Vec<_> = regions.into_values().flatten().collect();
-    if !all.is_empty() {
-        let project: Option<WithQuotas> = match read(cloud.api(), "").await {
-            // The role of earlier releases lacks `compute.projects.get`.
-            Err(error) if error.class == ErrorClass::Auth => None,
-            response => response?,
-        };
-        problems.extend(problems_in(None, &project.unwrap_or_default().quotas, &all));
+    match read(cloud.api(), "").await {
+        Ok(project) => {
+            let project: WithQuotas = project.unwrap_or_default();
+            report
+                .problems
+                .extend(problems_in(None, &project.quotas, &all));
+        }
+        Err(error) => report.unchecked("the project-wide quotas", &error.detail),
     }
-    Ok(problems)
+    Ok(())
+}
+
+/// Notes the machine types whose cores cannot be compared with a quota of the region.
+fn note_unknown_cores(quotas: &[Quota], machines: &[&ResourceSpec], report: &mut PreflightReport) {
+    for machine in machines {
+        let ResourceSpec::Machine { machine_type, .. } = machine else {
+            continue;
+        };
+        let subject = format!("the vCPU quota for {machine_type}");
+        let metric = cores_metric(machine_type, false);
+        if catalog::machine(ProviderKind::Gcp, machine_type).is_none() {
+            report.unchecked(&subject, "Quorate does not know the size of this type");
+        } else if quotas.iter().all(|it| it.metric != metric) {
+            report.unchecked(&subject, "the Compute Engine API does not list it");
+        }
+    }
 }
 
 /// The quotas of a region, or of the whole project, that have no room for these machines. Each of the two shows

@@ -4,7 +4,7 @@
 
 use super::OciAdapter;
 use crate::cloud::{MachineTypeOffer, QuotaNeed, place};
-use quorate_adapter_contract::PreflightProblem;
+use quorate_adapter_contract::PreflightReport;
 use quorate_model::call::ErrorClass;
 use quorate_model::resource::Resource;
 use quorate_vendor_http::http::{ApiResult, FieldError, Named, typed, typed_field};
@@ -99,10 +99,11 @@ pub(super) async fn offers(
 }
 
 /// Checks the limits for cores and memory. Machines without a zone share the limits of all domains.
-pub(super) async fn quota_problems(
+pub(super) async fn check_quotas(
     cloud: &OciAdapter,
     machines: &[Arc<Resource>],
-) -> ApiResult<Vec<PreflightProblem>> {
+    report: &mut PreflightReport,
+) -> ApiResult<()> {
     let mut needs = BTreeMap::<_, u64>::new();
     for machine in machines {
         let [region, zone, machine_type] = place(machine);
@@ -124,7 +125,6 @@ pub(super) async fn quota_problems(
             *needs.entry(key).or_default() += u64::from(each);
         }
     }
-    let mut problems = Vec::new();
     'quotas: for ((region, quota, unit, domains), needed) in needs {
         let limits = cloud.vendor().account.service("limits", region)?;
         let path = format!("/services/compute/limits/{quota}/resourceAvailability");
@@ -137,7 +137,8 @@ pub(super) async fn quota_problems(
                 shown => shown.unwrap_or_default(),
             };
             let Some(left) = shown["available"].as_u64() else {
-                tracing::warn!("OCI does not show the limit {quota}, so it is not checked");
+                let reason = "OCI does not show it; this requires `read resource-availability`";
+                report.unchecked(&format!("the limit `{quota}` in {region}"), reason);
                 continue 'quotas;
             };
             used += shown["used"].as_u64().unwrap_or_default();
@@ -151,7 +152,7 @@ pub(super) async fn quota_problems(
             used,
             limit: used + available,
         };
-        problems.extend(need.problem(QUOTA_FIX));
+        report.problems.extend(need.problem(QUOTA_FIX));
     }
-    Ok(problems)
+    Ok(())
 }

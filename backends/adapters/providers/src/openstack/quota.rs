@@ -33,9 +33,6 @@ pub(super) async fn problems(
     cloud: &OpenStackAdapter,
     machines: &[Arc<Resource>],
 ) -> Result<Vec<PreflightProblem>, ApiError> {
-    if machines.is_empty() {
-        return Ok(Vec::new());
-    }
     let Services {
         compute, region, ..
     } = services(cloud).await?;

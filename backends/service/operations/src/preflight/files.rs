@@ -1,35 +1,27 @@
-//! Checks the files and downloads that a manifest names before the first change, because later steps need them.
+//! Checks the files and packages that a manifest names before the first change, because later steps need them.
 
+use super::checks::Checks;
 use crate::messages::Messages;
-use crate::world::RealWorld;
 use quorate_adapter_contract::PreflightProblem;
 use quorate_hosts::SourceCheck;
 use quorate_manifest::manifest::{Builtin, Manifest, Packages};
-use quorate_manifest::text::plain;
 use quorate_model::call::{ApiError, Verb};
 use quorate_model::resource::{Kind, ResourceSpec};
-use quorate_reconcile::plan::{Plan, Step};
 use std::path::Path;
 
-/// Problems with the files that the plan needs.
-pub(super) async fn missing_files(
-    world: &RealWorld,
-    plan: &Plan,
-    messages: Messages,
-) -> Vec<PreflightProblem> {
-    let manifest = &world.manifest;
-    let installs = |kind: Kind| {
-        let mut steps = plan.steps.iter();
-        steps.find(|step| step.kind == kind && matches!(step.verb, Verb::Create | Verb::Update))
-    };
-    let installs_network = installs(Kind::ControlPlane).is_some();
-    let pool = installs(Kind::StoragePool).and_then(|step| Some(&step.desired.as_ref()?.spec));
+pub(super) async fn check(checks: &mut Checks<'_>) {
+    let (manifest, messages) = (checks.manifest, checks.messages);
+    let installs_network = checks.installs(Kind::ControlPlane);
+    let pool = checks
+        .installed(Kind::StoragePool)
+        .next()
+        .map(|it| &it.spec);
     let mut releases = quorate_cluster::addons::preflight(manifest, installs_network, pool).await;
-    for step in &plan.steps {
-        if let Some(ResourceSpec::Addon(addon)) = step.desired.as_ref().map(|it| &it.spec)
+    for (verb, resource) in &checks.steps {
+        if let ResourceSpec::Addon(addon) = &resource.spec
             && let Some(builtin) = addon.builtin
         {
-            releases.extend(builtin_problem(manifest, builtin, step.verb, messages).await);
+            releases.extend(builtin_problem(manifest, builtin, *verb, messages).await);
         }
     }
     let releases = releases.into_iter().map(|(field, fault)| PreflightProblem {
@@ -38,27 +30,20 @@ pub(super) async fn missing_files(
               directory"
             .to_owned(),
     });
-    let mut found: Vec<PreflightProblem> = releases.collect();
-    if installs(Kind::Addon).is_some()
-        && manifest.spec.addons.iter().any(|it| it.chart.is_some())
-        && let Err(error) = quorate_cluster::addons::check_helm().await
-    {
-        // The other steps of the plan may be repairs, so this does not stop it.
-        let why = plain(&error.detail);
-        messages.write(&format!(
-            "warning: charts require Helm 3.13 or later in PATH, but {why}\n"
-        ));
-    }
-    let prepares = installs(Kind::Host).is_some();
+    checks.report.problems.extend(releases);
+    let prepares = checks.installs(Kind::Host);
     let Some(kubernetes) = manifest.spec.kubernetes.as_ref().filter(|_| prepares) else {
-        return found;
+        return;
     };
     // The other machines, such as load balancers, download no Kubernetes.
-    if plan.steps.iter().any(installs_kubernetes) {
-        match world.hosts.check_source(&kubernetes.version).await {
+    if checks
+        .installed(Kind::Host)
+        .any(|it| has_kubernetes(&it.spec))
+    {
+        match checks.hosts.check_source(&kubernetes.version).await {
             SourceCheck::Available => {}
-            SourceCheck::Note(text) => messages.write(&format!("note: {}\n", plain(&text))),
-            SourceCheck::Refused { what, fix } => found.push(PreflightProblem {
+            SourceCheck::Note(text) => checks.report.notes.push(text),
+            SourceCheck::Refused { what, fix } => checks.report.problems.push(PreflightProblem {
                 what,
                 fix: fix.to_owned(),
             }),
@@ -67,7 +52,7 @@ pub(super) async fn missing_files(
     if let Some(Packages::Directory(path)) = &kubernetes.packages {
         let lacking = quorate_hosts::missing_programs(Path::new(path));
         if !lacking.is_empty() {
-            found.push(PreflightProblem {
+            checks.report.problems.push(PreflightProblem {
                 what: format!(
                     "spec.kubernetes.packages.directory: {path} has no {}",
                     lacking.join(", no ")
@@ -78,7 +63,6 @@ pub(super) async fn missing_files(
             });
         }
     }
-    found
 }
 
 /// Returns the error in the file of a built-in add-on, if it stops the plan. An update causes only a warning: its step
@@ -100,10 +84,8 @@ async fn builtin_problem(
     None
 }
 
-fn installs_kubernetes(step: &Step) -> bool {
-    let spec = step.desired.as_ref().map(|it| &it.spec);
-    matches!(step.verb, Verb::Create | Verb::Update)
-        && matches!(spec, Some(ResourceSpec::Host { kubernetes, .. }) if !kubernetes.is_empty())
+fn has_kubernetes(spec: &ResourceSpec) -> bool {
+    matches!(spec, ResourceSpec::Host { kubernetes, .. } if !kubernetes.is_empty())
 }
 
 #[cfg(test)]

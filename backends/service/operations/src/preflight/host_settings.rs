@@ -1,23 +1,19 @@
 //! Checks the local files and credentials of host settings before the first change.
 
-use crate::messages::Messages;
+use super::checks::Checks;
 use quorate_adapter_contract::PreflightProblem;
 use quorate_hosts::unreadable_sources;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::plain;
 use quorate_model::resource::ResourceSpec;
-use quorate_reconcile::plan::Plan;
 use std::collections::BTreeSet;
 
-/// Problems with the sources that the plan needs. The other ones cause only a warning.
-pub(super) fn missing_sources(
-    manifest: &Manifest,
-    plan: &Plan,
-    messages: Messages,
-) -> Vec<PreflightProblem> {
+/// Reports problems with the sources that the plan needs. The other ones cause only a warning.
+pub(super) fn check(checks: &mut Checks<'_>) {
+    let (manifest, messages) = (checks.manifest, checks.messages);
     let pools = &manifest.spec.node_pools;
     let updated = pools.iter().filter(|pool| {
-        let mut resources = plan.steps.iter().filter_map(|it| it.desired.as_ref());
+        let mut resources = checks.steps.iter().map(|it| &it.1);
         resources.any(|it| {
             matches!(it.spec, ResourceSpec::HostSettings { .. })
                 && pool.name == it.id.machine().pool()
@@ -30,10 +26,10 @@ pub(super) fn missing_sources(
             plain(why)
         ));
     }
-    with_fix(
+    checks.report.problems.extend(with_fix(
         needed,
         "provide it on this computer; relative paths start at the current directory",
-    )
+    ));
 }
 
 /// The sources that a standby lacks. It may have to replace a machine of any pool.

@@ -3,7 +3,7 @@
 //! The refusal is the answer to the provider's list, so the engine leaves that provider alone in every command.
 
 use super::adapters::OpenedAdapters;
-use quorate_adapter_contract::{BoxFuture, NoteHandler, Owner, PreflightProblem, ProviderAdapter};
+use quorate_adapter_contract::{BoxFuture, NoteHandler, Owner, PreflightReport, ProviderAdapter};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::plain;
 use quorate_model::call::{AdapterLimits, ApiError, Call, CallResult, ErrorClass, Verb};
@@ -160,10 +160,7 @@ impl ProviderAdapter for GuardedAdapter {
         }
     }
 
-    fn preflight<'a>(
-        &'a self,
-        wanted: &'a [Arc<Resource>],
-    ) -> BoxFuture<'a, Vec<PreflightProblem>> {
+    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
         self.inner.preflight(wanted)
     }
 

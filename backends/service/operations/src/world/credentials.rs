@@ -8,7 +8,7 @@ use quorate_hosts::{SshIdentity, expanded};
 use quorate_manifest::manifest::{Credentials, Manifest, Provider, Ssh};
 use quorate_vendor_http::UserEnvironment;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs};
 
@@ -83,16 +83,16 @@ pub(super) fn login_keys(ssh: &Ssh, problems: &mut Vec<PreflightProblem>) -> Vec
 /// Those of an agent's keys that the manifest lists: others may be for other machines. All if it lists
 /// none of them, because one has to log in.
 fn listed_keys(keys: Vec<String>, listed: &[String]) -> Vec<String> {
-    // Without type, options and comment.
-    let data = |line: &str| {
-        line.split(' ')
-            .find(|word| word.starts_with("AAAA"))
-            .map(str::to_owned)
-    };
-    let listed: BTreeSet<_> = listed.iter().filter_map(|line| data(line)).collect();
-    let is_listed = |key: &&String| data(key).is_some_and(|data| listed.contains(&data));
+    let listed: BTreeSet<_> = listed.iter().filter_map(|line| key_data(line)).collect();
+    let is_listed = |key: &&String| key_data(key).is_some_and(|data| listed.contains(&data));
     let ours: Vec<_> = keys.iter().filter(is_listed).cloned().collect();
     if ours.is_empty() { keys } else { ours }
+}
+
+/// Returns a public key without its type, options and comment.
+pub(super) fn key_data(line: &str) -> Option<&str> {
+    line.split_whitespace()
+        .find(|word| word.starts_with("AAAA"))
 }
 
 fn text(credentials: &Credentials, whose: &str) -> Result<Option<String>, PreflightProblem> {
@@ -134,24 +134,33 @@ fn public_of(text: &str) -> Result<Vec<String>, PreflightProblem> {
     Ok(vec![public.expect("a key that was read can be written")])
 }
 
-/// The keys of the ssh agent, or one of the user's key files if the agent has none.
-fn offered_keys() -> Result<Vec<String>, PreflightProblem> {
+/// The public keys that the SSH agent holds.
+pub(super) fn agent_keys() -> Vec<String> {
     let agent = Command::new("ssh-add").arg("-L").output();
     let held = agent.ok().filter(|output| output.status.success());
-    let held = held.map(|output| String::from_utf8_lossy(&output.stdout).into_owned());
-    let lines: Vec<String> = held
-        .iter()
-        .flat_map(|text| text.lines())
+    let held = held.map(|output| output.stdout).unwrap_or_default();
+    String::from_utf8_lossy(&held)
+        .lines()
         .map(|line| line.trim().to_owned())
-        .collect();
-    if !lines.is_empty() {
-        return Ok(lines);
-    }
+        .collect()
+}
+
+/// The path of the user's first default key that has a `.pub` file, and the public key.
+pub(super) fn default_key() -> Option<(PathBuf, String)> {
     let home = env::home_dir().unwrap_or_default().join(".ssh");
-    let found = KEY_FILES
-        .iter()
-        .find_map(|name| fs::read_to_string(home.join(format!("{name}.pub"))).ok());
-    let keys = found.map(|text| vec![text.trim().to_owned()]);
+    KEY_FILES.iter().find_map(|name| {
+        let public = fs::read_to_string(home.join(format!("{name}.pub"))).ok()?;
+        Some((home.join(name), public.trim().to_owned()))
+    })
+}
+
+/// The keys of the ssh agent, or one of the user's key files if the agent has none.
+fn offered_keys() -> Result<Vec<String>, PreflightProblem> {
+    let held = agent_keys();
+    if !held.is_empty() {
+        return Ok(held);
+    }
+    let keys = default_key().map(|(_, public)| vec![public]);
     keys.ok_or_else(|| PreflightProblem {
         what: "there is no SSH key to log in to machines".to_owned(),
         fix: "load one into the agent (`ssh-add`), create one (`ssh-keygen -t ed25519`), or \

@@ -94,6 +94,7 @@ impl FakeAws {
         if !is_type(size) {
             return Err(invalid(format!("Invalid value '{size}' for InstanceType.")));
         }
+        self.check_plan(size)?;
         if form.get("UserData").unwrap_or_default().len() > USER_DATA_BYTES / 3 * 4 {
             return Err(invalid("User data is limited to 16384 bytes".to_owned()));
         }
@@ -130,6 +131,7 @@ impl FakeAws {
         Ok(json!({
             "imageId": image,
             "instanceType": size,
+            "cpuOptions": {"coreCount": catalog::vcpus(size) / 2, "threadsPerCore": 2},
             "clientToken": form.get("ClientToken"),
             "subnetId": subnet,
             "vpcId": place["vpcId"],

@@ -231,7 +231,7 @@ impl User {
     /// Checks all resources, and creates them up to the second machine.
     async fn apply(&self) -> Result<(), String> {
         let (adapter, wanted) = (self.open()?, self.resources());
-        let problems = adapter.preflight(&wanted).await;
+        let problems = adapter.preflight(&wanted).await.problems;
         if !problems.is_empty() {
             return Err(problems.into_iter().map(message).collect());
         }

@@ -215,7 +215,7 @@ async fn use_everything(ours: &AwsAdapter, parameter: &str, wait: impl Fn()) {
     }
     let machine = Arc::new(machine);
     let wanted = [network, firewall, machine];
-    assert_eq!(ours.preflight(&wanted).await, []);
+    assert_eq!(ours.preflight(&wanted).await.problems, []);
     for resource in &wanted {
         ours.call(&call(Verb::Create, resource)).await.unwrap();
         wait();

@@ -169,8 +169,8 @@ async fn preflight_counts_the_cores_of_new_machines() {
         let ids = (1..=count).map(|number| format!("shop/cp/{number}"));
         ids.map(|id| FIXTURE.machine(&id)).collect::<Vec<_>>()
     };
-    assert_eq!(ours.preflight(&machines(50)).await, []);
-    let problems = ours.preflight(&machines(51)).await;
+    assert_eq!(ours.preflight(&machines(50)).await.problems, []);
+    let problems = ours.preflight(&machines(51)).await.problems;
     assert_eq!(problems.len(), 1, "{problems:?}");
     assert!(problems[0].what.contains("need 102 cores"), "{problems:?}");
 }

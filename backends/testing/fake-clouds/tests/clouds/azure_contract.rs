@@ -176,7 +176,7 @@ async fn all_bodies() -> (Vec<RecordedBody>, Vec<RecordedBody>) {
     .await;
     let adapter = adapter(fake.url());
     let made = wanted(&[]);
-    assert_eq!(adapter.preflight(&made).await, []);
+    assert_eq!(adapter.preflight(&made).await.problems, []);
     for resource in &made {
         ask(&adapter, Verb::Create, resource).await;
         ask(&adapter, Verb::Await, resource).await;

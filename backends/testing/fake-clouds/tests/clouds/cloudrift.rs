@@ -91,7 +91,7 @@ async fn a_data_center_with_shared_addresses_is_refused() {
     let shared = [Arc::new(
         serde_json::from_value::<Resource>(shared).unwrap(),
     )];
-    let problems = ours.preflight(&shared).await;
+    let problems = ours.preflight(&shared).await.problems;
     assert_eq!(problems.len(), 1, "{problems:?}");
     assert!(problems[0].what.contains("no dedicated public address"));
     assert_eq!(
@@ -104,7 +104,7 @@ async fn a_data_center_with_shared_addresses_is_refused() {
         .unwrap_err();
     assert!(refused.detail.contains("dedicated public"), "{refused}");
     assert_eq!(cloud.things().len(), 0);
-    assert_eq!(ours.preflight(&[usable]).await, []);
+    assert_eq!(ours.preflight(&[usable]).await.problems, []);
 }
 
 #[tokio::test]

@@ -11,7 +11,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use std::marker::PhantomData;
 
-const FIXTURE: VendorFixture<DigitalOceanApi> = VendorFixture {
+pub(crate) const FIXTURE: VendorFixture<DigitalOceanApi> = VendorFixture {
     vendor: CloudVendor::DigitalOcean,
     kind: "digitalocean",
     region: "fra1",

@@ -91,7 +91,7 @@ async fn all_requests() -> Vec<ReceivedRequest> {
         response.unwrap_or_else(|error| panic!("{verb} {}: {error}", resource.id));
     };
     let made = wanted(&[80]);
-    assert_eq!(adapter.preflight(&made).await, []);
+    assert_eq!(adapter.preflight(&made).await.problems, []);
     for resource in &made {
         ask(Verb::Create, resource).await;
         ask(Verb::Await, resource).await;

@@ -103,7 +103,7 @@ async fn exoscale_requests_match_the_openapi_document() {
         FIXTURE.firewall(&[80]),
         with_disks(&[10]),
     ];
-    assert_eq!(ours.preflight(&wanted).await, []);
+    assert_eq!(ours.preflight(&wanted).await.problems, []);
     ours.account().await.unwrap();
     let mut calls = Vec::from_iter(wanted.iter().map(|it| call(Verb::Create, it)));
     calls.push(call(Verb::Update, &FIXTURE.firewall(&[443])));

@@ -110,7 +110,7 @@ impl Account {
         let machines: Vec<_> = (1..=7)
             .map(|it| self.machine(it, machine_type, zone))
             .collect();
-        let found = self.adapter.preflight(&machines).await;
+        let found = self.adapter.preflight(&machines).await.problems;
         let lines = found.iter().map(|it| format!("{}: {}\n", it.what, it.fix));
         lines.collect::<Vec<_>>().concat()
     }
@@ -248,7 +248,7 @@ async fn google_names_the_zone_or_the_quota_that_lacks_gpus() {
         ("europe-west3", 1, "[]"),
     ] {
         let machines = [n1_with_gpus(&account, zone, count)];
-        let said = format!("{:?}", account.adapter.preflight(&machines).await);
+        let said = format!("{:?}", account.adapter.preflight(&machines).await.problems);
         assert!(said.contains(expected), "{zone}, {count}: {said}");
     }
 }

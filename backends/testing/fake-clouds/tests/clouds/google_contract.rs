@@ -137,7 +137,7 @@ async fn all_exchanges() -> Exchanges {
         panic!("{verb} {} is never done", resource.id);
     };
     let made = wanted(&[80], &[]);
-    assert_eq!(adapter.preflight(&made).await, []);
+    assert_eq!(adapter.preflight(&made).await.problems, []);
     for resource in &made {
         ask(Verb::Create, resource).await;
         ask(Verb::Await, resource).await;

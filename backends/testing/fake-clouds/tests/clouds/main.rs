@@ -6,6 +6,7 @@
 mod advice;
 mod aws;
 mod aws_contract;
+mod aws_limits;
 mod azure;
 mod azure_contract;
 mod by_hand;

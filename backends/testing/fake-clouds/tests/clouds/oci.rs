@@ -127,7 +127,7 @@ async fn preflight_checks_sizes_and_limits() {
     ] {
         let name = format!("VM.Standard.E4.Flex{size}");
         let wanted = machine(&json!({"machine_type": name, "zone": DOMAINS[0]}));
-        let problems = format!("{:?}", ours.preflight(&[wanted]).await);
+        let problems = format!("{:?}", ours.preflight(&[wanted]).await.problems);
         assert!(problems.contains(expected), "{problems}");
     }
 }
@@ -208,8 +208,8 @@ async fn a_new_vcn_is_completed_with_a_route_and_no_open_port() {
 async fn preflight_refuses_more_rules_than_a_group_holds() {
     let (_cloud, ours) = FIXTURE.with_network().await;
     let firewall = |ports: u16| FIXTURE.firewall(&Vec::from_iter(100..100 + ports));
-    assert_eq!(ours.preflight(&[firewall(28)]).await, []);
-    let problems = ours.preflight(&[firewall(29)]).await;
+    assert_eq!(ours.preflight(&[firewall(28)]).await.problems, []);
+    let problems = ours.preflight(&[firewall(29)]).await.problems;
     assert!(problems[0].what.contains("needs 122 rules"), "{problems:?}");
 }
 

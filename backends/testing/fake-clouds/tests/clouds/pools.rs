@@ -51,9 +51,9 @@ impl<V: VendorApi> VendorFixture<V> {
         let (cloud, ours) = self.with_network().await;
         let machine = [self.machine_with(types(&[further]))];
         let first = sell_out(&cloud, Some(self.machine_type), None);
-        assert_eq!(ours.preflight(&machine).await, []);
+        assert_eq!(ours.preflight(&machine).await.problems, []);
         let mistyped = self.machine_with(types(&[further, "cx999"]));
-        let problems = ours.preflight(&[mistyped]).await;
+        let problems = ours.preflight(&[mistyped]).await.problems;
         assert!(problems[0].what.contains("cx999"), "{problems:?}");
 
         let second = sell_out(&cloud, Some(further), None);
@@ -85,13 +85,13 @@ impl<V: VendorApi> VendorFixture<V> {
         };
         let (cloud, ours) = self.with_network().await;
         let machine = [self.machine_with(options)];
-        assert_eq!(ours.preflight(&machine).await, []);
+        assert_eq!(ours.preflight(&machine).await.problems, []);
         let mistyped = CreationOptions {
             zones: owned(&[zones[0], "9"]),
             ..CreationOptions::default()
         };
         let mistyped = self.machine_with(mistyped);
-        let problems = ours.preflight(&[mistyped]).await;
+        let problems = ours.preflight(&[mistyped]).await.problems;
         assert!(problems[0].what.starts_with("zone 9:"), "{problems:?}");
 
         let [first, second] = zones.map(|zone| sell_out(&cloud, None, Some(zone)));

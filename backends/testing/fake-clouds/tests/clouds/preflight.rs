@@ -2,7 +2,7 @@
 
 use crate::fixture::{self, VendorFixture, call};
 use quorate_adapter_contract::ProviderAdapter;
-use quorate_fake_clouds::FakeCloudSettings;
+use quorate_fake_clouds::{FakeCloudSettings, VendorFault, VendorFaultVerb};
 use quorate_model::call::Verb;
 use quorate_model::resource::{Resource, ResourceSpec};
 use quorate_providers::cloud::VendorApi;
@@ -17,7 +17,7 @@ impl<V: VendorApi> VendorFixture<V> {
             (*region, *zone) = ("mars-1".to_owned(), "mars-1".to_owned());
         }
         let ours = self.adapter(&cloud, 1);
-        let problems = ours.preflight(&[Arc::new(machine)]).await;
+        let problems = ours.preflight(&[Arc::new(machine)]).await.problems;
         assert_eq!(problems.len(), 1, "{problems:?}");
         assert!(problems[0].what.contains("region mars-1"), "{problems:?}");
         assert!(problems[0].fix.contains(self.region), "{problems:?}");
@@ -27,7 +27,8 @@ impl<V: VendorApi> VendorFixture<V> {
     pub(crate) async fn advice_of_the_preflight_helps(&self) {
         let cloud = fixture::cloud(self.fast(34)).await;
         let ours = self.adapter(&cloud, 1);
-        let problems = async |resource: &Resource| ours.preflight(&[resource.clone().into()]).await;
+        let problems =
+            async |resource: &Resource| ours.preflight(&[resource.clone().into()]).await.problems;
         let with = |resource: &Resource, field: &str, value: &str| -> Resource {
             let mut resource = serde_json::to_value(resource).unwrap();
             resource["spec"][field] = value.into();
@@ -81,11 +82,11 @@ impl<V: VendorApi> VendorFixture<V> {
         };
         // The third machine of a pool that names no zone.
         let spread = machine("shop/w/3");
-        assert_eq!(ours.preflight(&spread).await, []);
+        assert_eq!(ours.preflight(&spread).await.problems, []);
         ours.call(&call(Verb::Create, &spread[0])).await.unwrap();
         // The first one is there only if the manifest says so.
         let named = machine("shop/w/1");
-        let problems = ours.preflight(&named).await;
+        let problems = ours.preflight(&named).await.problems;
         assert_eq!(problems.len(), 1, "{problems:?}");
         let what = &problems[0].what;
         assert!(
@@ -94,6 +95,23 @@ impl<V: VendorApi> VendorFixture<V> {
         );
         let refused = ours.call(&call(Verb::Create, &named[0])).await;
         assert!(refused.is_err(), "{refused:?}");
+    }
+
+    async fn denied_request_is_a_note(&self, path: &str) {
+        let mut denial = VendorFault::new(VendorFaultVerb::ApiError);
+        denial.requests.path = Some(path.to_owned());
+        (denial.status, denial.code) = (Some(403), Some("Forbidden".to_owned()));
+        let cloud = fixture::cloud(FakeCloudSettings {
+            faults: vec![denial],
+            ..self.fast(35)
+        })
+        .await;
+        let ours = self.adapter(&cloud, 1);
+        let report = ours.preflight(&[self.machine("shop/cp/1")]).await;
+        assert!(
+            report.problems.is_empty() && !report.notes.is_empty(),
+            "{path}: {report:?}"
+        );
     }
 
     /// For vendors that show how many machines an account may have.
@@ -105,8 +123,8 @@ impl<V: VendorApi> VendorFixture<V> {
         let cloud = fixture::cloud(settings).await;
         let ours = self.adapter(&cloud, 1);
         let machines = [1, 2, 3].map(|number| self.machine(&format!("shop/cp/{number}")));
-        assert_eq!(ours.preflight(&machines[..2]).await, []);
-        let problems = ours.preflight(&machines).await;
+        assert_eq!(ours.preflight(&machines[..2]).await.problems, []);
+        let problems = ours.preflight(&machines).await.problems;
         assert_eq!(problems.len(), 1, "{problems:?}");
         let what = &problems[0].what;
         assert!(
@@ -114,4 +132,21 @@ impl<V: VendorApi> VendorFixture<V> {
             "{what}"
         );
     }
+}
+
+#[tokio::test]
+async fn check_without_permission_blocks_nothing() {
+    use crate::{aws, digitalocean, exoscale};
+    for path in [
+        "/GetServiceQuota",
+        "/GetAccountPlanState",
+        "/DescribeInstanceTypes",
+        "/DescribeInstanceTypeOfferings",
+    ] {
+        aws::FIXTURE.denied_request_is_a_note(path).await;
+    }
+    for path in ["/account", "/sizes"] {
+        digitalocean::FIXTURE.denied_request_is_a_note(path).await;
+    }
+    exoscale::FIXTURE.denied_request_is_a_note("/quota").await;
 }

@@ -3,7 +3,9 @@
 //!
 //! It waits in the time of the simulated cloud, whose clock it moves forward.
 
-use quorate_adapter_contract::{BoxFuture, Owner, PreflightProblem, ProviderAdapter};
+use quorate_adapter_contract::{
+    BoxFuture, Owner, PreflightProblem, PreflightReport, ProviderAdapter,
+};
 use quorate_fake_clouds::FakeCloud;
 use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
@@ -59,14 +61,11 @@ impl<V: VendorApi> ProviderAdapter for RetryingAdapter<'_, V> {
         Box::pin(self.call_with_retries(call))
     }
 
-    fn preflight<'a>(
-        &'a self,
-        wanted: &'a [Arc<Resource>],
-    ) -> BoxFuture<'a, Vec<PreflightProblem>> {
+    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
         Box::pin(async move {
             for failures in 0..Self::TRIES {
                 let found = self.adapter.preflight(wanted).await;
-                if !found.iter().any(PreflightProblem::may_pass) {
+                if !found.problems.iter().any(PreflightProblem::may_pass) {
                     return found;
                 }
                 self.back_off(failures);

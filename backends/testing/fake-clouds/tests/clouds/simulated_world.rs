@@ -5,7 +5,7 @@
 //! create a duplicate, and accepts the result of an earlier attempt if the name is taken.
 
 use quorate_adapter_contract::conformance::{ConformanceSample, conform};
-use quorate_adapter_contract::{BoxFuture, Owner, PreflightProblem, ProviderAdapter};
+use quorate_adapter_contract::{BoxFuture, Owner, PreflightReport, ProviderAdapter};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{AdapterId, ApiError, Call, CallId, CallResult, ErrorClass, Reply, Verb};
@@ -136,8 +136,8 @@ impl ProviderAdapter for SimulatedAdapter {
         Box::pin(async move { self.answer(call) })
     }
 
-    fn preflight<'a>(&'a self, _: &'a [Arc<Resource>]) -> BoxFuture<'a, Vec<PreflightProblem>> {
-        Box::pin(async { Vec::new() })
+    fn preflight<'a>(&'a self, _: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
+        Box::pin(async { PreflightReport::default() })
     }
 
     fn owners(&self) -> BoxFuture<'_, Result<Vec<Owner>, ApiError>> {

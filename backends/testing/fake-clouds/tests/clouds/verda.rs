@@ -137,7 +137,7 @@ async fn only_the_volumes_of_spot_instances_are_deleted_on_reclaim() {
             *spot = is_spot;
         }
         let machine = Arc::new(machine);
-        assert_eq!(ours.preflight(&[Arc::clone(&machine)]).await, []);
+        assert_eq!(ours.preflight(&[Arc::clone(&machine)]).await.problems, []);
         create(&ours, &machine).await;
         let listed = ours.api().get("/instances", &[]).await.unwrap();
         assert_eq!(listed[0]["is_spot"], is_spot);

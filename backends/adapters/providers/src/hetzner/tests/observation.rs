@@ -64,7 +64,7 @@ fn rules_survive_a_round_trip() {
 }
 
 async fn problems_of(project: &FakeProject, wanted: &[Arc<Resource>]) -> Vec<PreflightProblem> {
-    project.adapter(1).preflight(wanted).await
+    project.adapter(1).preflight(wanted).await.problems
 }
 
 #[tokio::test]
@@ -158,7 +158,8 @@ async fn preflight_finds_taken_names_and_changed_ranges() {
     let moved = project
         .adapter(2)
         .preflight(&[network("10.7.0.0/24")])
-        .await;
+        .await
+        .problems;
     assert!(
         moved[0].what.contains("10.0.0.0/24 and cannot change"),
         "{moved:?}"

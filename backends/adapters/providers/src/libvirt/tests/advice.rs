@@ -22,7 +22,7 @@ fn region(cidr: &str, count: usize, size: &str, image: &str) -> Vec<Arc<Resource
 }
 
 async fn advises(libvirt: &LibvirtAdapter, wanted: &[Arc<Resource>], advice: &str) {
-    let problems = libvirt.preflight(wanted).await;
+    let problems = libvirt.preflight(wanted).await.problems;
     assert!(
         problems.len() == 1 && problems[0].fix.contains(advice),
         "{problems:?}"
@@ -30,7 +30,7 @@ async fn advises(libvirt: &LibvirtAdapter, wanted: &[Arc<Resource>], advice: &st
 }
 
 async fn apply(libvirt: &LibvirtAdapter, wanted: &[Arc<Resource>]) {
-    assert_eq!(libvirt.preflight(wanted).await, []);
+    assert_eq!(libvirt.preflight(wanted).await.problems, []);
     for resource in wanted {
         create(libvirt, resource).await;
     }
@@ -129,7 +129,7 @@ async fn advice_leads_to_a_pool_and_an_image() {
     advises(&qemu, &with("debian"), "the absolute path of a file").await;
     let disk = format!("{root}/debian");
     fs::write(&disk, "disk").unwrap();
-    assert_eq!(qemu.preflight(&with(&disk)).await, []);
+    assert_eq!(qemu.preflight(&with(&disk)).await.problems, []);
 
     let lxc = at("lxc:///system?");
     advises(&lxc, &with(&disk), "a directory with a root file system").await;
@@ -141,5 +141,5 @@ async fn advice_leads_to_a_pool_and_an_image() {
         fs::create_dir(path.parent().unwrap()).unwrap();
         fs::write(path, text).unwrap();
     }
-    assert_eq!(lxc.preflight(&with(root)).await, []);
+    assert_eq!(lxc.preflight(&with(root)).await.problems, []);
 }

@@ -154,7 +154,7 @@ async fn a_missing_daemon_is_retryable() {
     let error = ask(&libvirt, Verb::Create, net).await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Retryable);
     assert!(error.detail.contains("/none"), "{}", error.detail);
-    let problems = libvirt.preflight(&all()).await;
+    let problems = libvirt.preflight(&all()).await.problems;
     assert_eq!(problems.len(), 1, "{problems:?}");
     assert!(problems[0].what.contains("/none"), "{problems:?}");
     assert!(

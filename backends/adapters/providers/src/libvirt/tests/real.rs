@@ -110,7 +110,7 @@ async fn preflight_names_each_problem() {
     let cluster = cluster("p");
     let problems_at = async |endpoint: &str, wanted: &[Arc<Resource>]| {
         let libvirt = LibvirtAdapter::new(instance(&cluster, 1, endpoint));
-        let problems = libvirt.preflight(wanted).await;
+        let problems = libvirt.preflight(wanted).await.problems;
         let lines = problems.iter().map(|p| format!("{}: {}\n", p.what, p.fix));
         lines.collect::<String>()
     };
@@ -183,7 +183,7 @@ async fn errors_of_ssh_are_reported() {
     let mut libvirt = LibvirtAdapter::new(instance("shop", 1, "qemu+ssh://far:2222/system"));
     libvirt.ssh = folder.path().join("ssh").display().to_string();
     assert_eq!(
-        libvirt.preflight(&[]).await[0].fix,
+        libvirt.preflight(&[]).await.problems[0].fix,
         "install OpenSSH's client"
     );
     libvirt.ssh = ssh(
@@ -199,7 +199,7 @@ async fn errors_of_ssh_are_reported() {
         "{}",
         error.detail
     );
-    let problems = libvirt.preflight(&[]).await;
+    let problems = libvirt.preflight(&[]).await.problems;
     assert!(
         problems[0].fix.contains("ssh -p 2222 far virsh"),
         "{problems:?}"

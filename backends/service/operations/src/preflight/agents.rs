@@ -1,0 +1,114 @@
+//! Checks that Quorate has the programs that each node pool needs, for the CPU architecture of its machines.
+
+use super::checks::Checks;
+use quorate_adapter_contract::PreflightProblem;
+use quorate_hosts::MachineJob;
+use quorate_hosts::programs::Architecture;
+use quorate_manifest::manifest::{Manifest, NodePool, ProviderKind};
+use quorate_model::resource::{Kind, ResourceId};
+use quorate_model::scheduling::{NodeSite, pool_node};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::JoinSet;
+
+const ARCHITECTURES: [Architecture; 2] = [Architecture::X86_64, Architecture::Aarch64];
+const UNAME_TIMEOUT: Duration = Duration::from_secs(10);
+
+pub(super) async fn check(checks: &mut Checks<'_>) {
+    for pool in &checks.manifest.spec.node_pools {
+        for kind in [Kind::FailoverAgent, Kind::Standby] {
+            check_pool(checks, pool, kind).await;
+        }
+    }
+}
+
+async fn check_pool(checks: &mut Checks<'_>, pool: &NodePool, kind: Kind) {
+    let (programs, name) = (checks.hosts.programs(), &pool.name);
+    let missing = |architecture| match kind {
+        Kind::Standby => programs.standby(architecture).err(),
+        _ => programs.agent(architecture).err(),
+    };
+    let machines = checks.installed(kind).map(|it| it.id.machine());
+    let machines: Vec<_> = machines.filter(|it| *name == it.pool()).collect();
+    let is_requested = !checks.is_running || checks.requests_machines(pool);
+    let mut found = architectures_of_types(checks.manifest, pool);
+    if machines.is_empty() {
+        if kind == Kind::FailoverAgent
+            && is_requested
+            && let Some(error) = found.into_iter().find_map(missing)
+        {
+            checks.report.notes.push(format!(
+"node pool {name} needs an agent only for failover, or if its kernel has no WireGuard: {error}"));
+        }
+        return;
+    }
+    let mut lacking = ARCHITECTURES.to_vec();
+    lacking.retain(|it| missing(*it).is_some());
+    let Some(first) = lacking.first().copied() else {
+        return;
+    };
+    if found.is_empty() && !pool.hosts.is_empty() {
+        found = architectures_of_hosts(checks, machines).await;
+    }
+    if found.is_empty() && lacking == ARCHITECTURES {
+        found.push(first);
+    } else if found.is_empty() && is_requested {
+        let reason = format!("it is not known yet, and Quorate has no {kind} for {first}");
+        checks.report.unchecked(
+            &format!("the CPU architecture of node pool {name}"),
+            &reason,
+        );
+    }
+    lacking.retain(|it| found.contains(it));
+    let problems = lacking.into_iter().filter_map(|architecture| {
+        Some(PreflightProblem {
+            what: format!("node pool {name}: its machines need a {kind} for {architecture}"),
+            fix: missing(architecture)?.to_string(),
+        })
+    });
+    checks.add(Vec::from_iter(problems).into(), is_requested);
+}
+
+/// Returns nothing if the names of the provider's machine types do not determine the architecture.
+fn architectures_of_types(manifest: &Manifest, pool: &NodePool) -> Vec<Architecture> {
+    use ProviderKind::{Aws, Azure, Digitalocean, Exoscale, Gcp, Hetzner, Oci};
+    let is_known = manifest.spec.providers.iter().any(|it| {
+        it.name == pool.provider
+            && matches!(
+                it.kind,
+                Aws | Azure | Digitalocean | Exoscale | Gcp | Hetzner | Oci
+            )
+    });
+    let types = pool.machine_type.iter().chain(&pool.machine_types);
+    let architectures = types.filter(|_| is_known).map(|name| {
+        let site = NodeSite {
+            machine: "",
+            region: "",
+            zone: "",
+            machine_type: Some(name),
+        };
+        match pool_node(manifest, pool, &site).labels["kubernetes.io/arch"].as_str() {
+            "arm64" => Architecture::Aarch64,
+            _ => Architecture::X86_64,
+        }
+    });
+    architectures.collect()
+}
+
+/// Returns the architectures of the existing hosts that respond.
+async fn architectures_of_hosts(
+    checks: &Checks<'_>,
+    machines: Vec<ResourceId>,
+) -> Vec<Architecture> {
+    let mut tasks = JoinSet::new();
+    for machine in machines {
+        let hosts = Arc::clone(checks.hosts);
+        tasks.spawn(async move {
+            let job =
+                MachineJob::reading("read the CPU architecture", &["uname -m\n"], UNAME_TIMEOUT);
+            let output = hosts.run(&machine, &[], job).await.ok()?;
+            Architecture::from_uname(output.stdout.lines().last()?)
+        });
+    }
+    tasks.join_all().await.into_iter().flatten().collect()
+}
