@@ -30,6 +30,7 @@ mod live;
 mod mesh;
 #[cfg(all(feature = "live", feature = "reports"))]
 mod migration;
+mod paths;
 #[cfg(feature = "live")]
 mod providers;
 #[cfg(feature = "live")]
@@ -80,15 +81,16 @@ pub(crate) use input::{
 pub(crate) use input::{ObjectsArgs, ObjectsSubject};
 pub(crate) use installed::{CompletionsArgs, ExamplesArgs, ManArgs};
 #[cfg(feature = "live")]
-pub(crate) use live::{FailoverCommand, LiveCommand, StandbyArgs};
+pub(crate) use live::{LiveCommand, StandbyArgs};
 #[cfg(all(feature = "live", feature = "reports"))]
 pub(crate) use live::{TrafficArgs, TrafficCommand};
 #[cfg(feature = "live")]
-pub(crate) use mesh::{MeshCommand, MeshRotateArgs, MeshRunArgs};
+pub(crate) use mesh::{MeshCommand, MeshRotateArgs};
 #[cfg(all(feature = "live", feature = "reports"))]
 pub(crate) use migration::{
     MigrationArgs, ShiftArgs, SwitchoverArgs, SwitchoverTarget, TrafficStatusArgs,
 };
+pub(crate) use paths::{PathArgument, PathRole, path_arguments, selected_cluster};
 #[cfg(feature = "live")]
 pub(crate) use providers::{ProvidersArgs, ProvidersCommand, ProvidersTestArgs};
 #[cfg(feature = "live")]

@@ -4,6 +4,7 @@
 //! A build without the feature `live` leaves them out, and compiles much faster.
 
 mod adopt;
+pub(crate) mod agents;
 mod apply;
 mod bundle;
 mod cluster;
@@ -11,7 +12,6 @@ mod dns;
 mod drill;
 pub(crate) mod existing;
 mod export_objects;
-mod failover;
 mod forget;
 mod inventory;
 mod measure;
@@ -72,7 +72,7 @@ pub(crate) fn run(command: &LiveCommand) -> Exit {
         LiveCommand::Recover(args) => recover::run(args),
         LiveCommand::Forget(args) => forget::run(args),
         LiveCommand::Mesh(command) => mesh::run(command),
-        LiveCommand::Failover(command) => failover::run(command),
+        LiveCommand::Failover(command) => agents::exit(command.run()),
         LiveCommand::Kubeconfig(args) => cluster::kubeconfig(args),
         LiveCommand::Objects(args) => export_objects::run(args),
         LiveCommand::Etcd(EtcdCommand::Snapshot(args)) => cluster::snapshot(args),

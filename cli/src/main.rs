@@ -38,6 +38,7 @@ mod log;
 mod new_files;
 #[cfg(feature = "reports")]
 mod opening;
+mod path_guard;
 mod plan;
 mod plugin;
 mod prepare;
@@ -61,7 +62,7 @@ mod terminal;
 
 use args::{Command, CommandLine, DEFAULT_MANIFEST};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{CommandFactory as _, Parser as _};
+use clap::{ArgMatches, CommandFactory as _, FromArgMatches as _};
 use exit::Exit;
 use std::ffi::OsString;
 use std::path::Path;
@@ -75,17 +76,20 @@ use std::sync::atomic::Ordering::Relaxed;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
+    #[cfg(feature = "live")]
+    quorate_hosts::programs::set_embedded_agents(live::agents::EMBEDDED);
     let words = plugin::expand(std::env::args_os().collect());
     let exit = match parse(&words) {
-        Ok(line) => run(line),
+        Ok(matches) => run(&matches),
         Err(exit) => exit,
     };
     exit.into()
 }
 
 /// Reads the command line, or prints the help or what is wrong with it.
-fn parse(words: &[OsString]) -> Result<CommandLine, Exit> {
-    CommandLine::try_parse_from(words).or_else(|error| match error.kind() {
+fn parse(words: &[OsString]) -> Result<ArgMatches, Exit> {
+    let parsed = CommandLine::command().try_get_matches_from(words);
+    parsed.or_else(|error| match error.kind() {
         ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
             let help = args::documented().try_get_matches_from(words).err();
             Err(print_usage_error(&help.unwrap_or(error)))
@@ -111,12 +115,20 @@ fn parse(words: &[OsString]) -> Result<CommandLine, Exit> {
     })
 }
 
-fn run(line: CommandLine) -> Exit {
+fn run(matches: &ArgMatches) -> Exit {
+    let line = match CommandLine::from_arg_matches(matches) {
+        Ok(line) => line,
+        Err(error) => return print_usage_error(&error),
+    };
+    input::EXTENDS_ANYWHERE.store(line.extends_anywhere, Relaxed);
+    if let Err(error) = path_guard::check(matches) {
+        terminal::error(&error);
+        return Exit::Usage;
+    }
     #[cfg(feature = "live")]
     if let Err(exit) = log::start(&line.log) {
         return exit;
     }
-    input::EXTENDS_ANYWHERE.store(line.extends_anywhere, Relaxed);
     match line.command {
         Command::Init(args) => init::run(&args),
         Command::Check(args) => check::run(&args),
@@ -138,6 +150,8 @@ fn run(line: CommandLine) -> Exit {
         Command::Man(args) => shell_files::man(&args),
         Command::Version => {
             terminal::print(&CommandLine::command().render_version());
+            #[cfg(feature = "live")]
+            terminal::print(&live::agents::versions());
             Exit::Fine
         }
     }

@@ -89,8 +89,8 @@ pub(crate) struct LiveArgs {
     /// The state directory, or `s3://BUCKET/PREFIX` [default: ./.quorate/CLUSTER]
     #[arg(long, value_name = "DIR")]
     pub(crate) state: Option<PathBuf>,
-    /// The quorate binary to install on machines, for failover and for kernels without WireGuard
-    /// [default: this binary]
+    /// The agent binary for machines, or a directory with one for each CPU architecture
+    /// [default: $QUORATE_AGENT, or the embedded agents]
     #[arg(long, value_name = "FILE")]
     pub(crate) agent: Option<PathBuf>,
     /// Use round-trip times from DIR/rtt.csv, written by `quorate measure rtt`

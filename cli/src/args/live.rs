@@ -9,6 +9,7 @@ use super::{
 use super::{ShiftArgs, SwitchoverArgs, TrafficStatusArgs};
 use crate::exit::{APPLY_CODES, DRILL_CODES, STATUS_CODES};
 use clap::{Args, Subcommand};
+use quorate_agent::FailoverCommand;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
@@ -88,18 +89,6 @@ pub(crate) enum LiveCommand {
     /// Run a simulated cloud, to test programs that use a cloud's API
     #[command(subcommand)]
     Sim(SimCommand),
-}
-
-#[derive(Debug, Subcommand)]
-pub(crate) enum FailoverCommand {
-    /// Route this machine's traffic away from failed nodes and broken network paths, until the
-    /// process is stopped
-    Run,
-    /// Remove the relay routes and packet rules that a stopped agent left on this machine
-    Undo,
-    /// Maintain the agent's ServiceAccount, role and token on a control plane node, and serve its
-    /// webhook
-    Identity,
 }
 
 #[derive(Debug, Args)]

@@ -2,6 +2,7 @@
 
 use super::ClusterArgs;
 use clap::{Args, Subcommand};
+use quorate_agent::MeshRunArgs;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum MeshCommand {
@@ -19,18 +20,4 @@ pub(crate) struct MeshRotateArgs {
     /// [default: all]
     #[arg(value_name = "MACHINE")]
     pub(crate) machines: Vec<String>,
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct MeshRunArgs {
-    /// The name of the interface
-    #[arg(long, value_name = "NAME", default_value = "quorate0")]
-    pub(crate) interface: String,
-    /// The MTU of the interface
-    #[arg(long, value_name = "BYTES", default_value_t = 1420)]
-    pub(crate) mtu: u16,
-    /// Number of threads [default: the number of CPUs]
-    #[arg(long, value_name = "N",
-          value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(..=1024))]
-    pub(crate) threads: Option<usize>,
 }

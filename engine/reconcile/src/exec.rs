@@ -66,6 +66,7 @@ pub struct ExecutorSetup {
 
 /// What the engine tells an executor.
 #[derive(Debug, Clone)]
+#[expect(clippy::large_enum_variant, reason = "most values are responses")]
 pub enum ExecutorInput {
     /// Start, once.
     Begin,

@@ -24,6 +24,7 @@ use std::sync::Arc;
 
 /// What the driver tells the engine.
 #[derive(Debug, Clone)]
+#[expect(clippy::large_enum_variant, reason = "most values are responses")]
 pub enum Event {
     /// Start, or start again after a crash.
     Start,

@@ -60,9 +60,9 @@ note_filter() {
     filter_in_force | write_file "$access/in-force"
 }
 
-# Prints the path of `authorized_keys`.
+# login_keys [USER]: prints the path of `authorized_keys`.
 login_keys() {
-    read -r user <"$access/user"
+    user=${1:-$(cat "$access/user")}
     home=$({ getent passwd "$user" 2>/dev/null || grep "^$user:" /etc/passwd; } | cut -d : -f 6)
     [ -n "$home" ] || fail 65 "the user $user has no home directory for authorized keys"
     echo "$home/.ssh/authorized_keys"
@@ -90,6 +90,7 @@ write_keys() {
         : >>"$keys"
         chown "$user" "${keys%/*}" "$keys"
     fi
+    lock_keys
     # The copy has the owner and the mode of the old file.
     cp -p "$keys" "$keys.quorate"
     {
@@ -98,6 +99,28 @@ write_keys() {
     } >"$keys.quorate"
     mv -f "$keys.quorate" "$keys"
     set_selinux_label "$keys"
+    exec 8>&-
+}
+
+# Other machines copy programs while a script holds the lock of this machine, so the keys have a lock of their own.
+lock_keys() {
+    exec 8>"$var/keys.lock"
+    flock 8
+}
+
+# set_transfer_key LINE: replaces the key with which another machine copies a program; removes it if LINE is empty.
+set_transfer_key() {
+    keys=$(readlink -f "$(login_keys "${SUDO_USER:-root}")") || true
+    [ -n "$1" ] || grep -qs ' quorate-transfer$' "$keys" || return 0
+    [ -f "$keys" ] || fail 65 "the user ${SUDO_USER:-root} has no file .ssh/authorized_keys"
+    lock_keys
+    cp -p "$keys" "$keys.quorate"
+    awk '!/ quorate-transfer$/' "$keys" >"$keys.quorate"
+    [ -z "$1" ] || printf '%s quorate-transfer\n' "$1" >>"$keys.quorate"
+    sync "$keys.quorate"
+    mv -f "$keys.quorate" "$keys"
+    set_selinux_label "$keys"
+    exec 8>&-
 }
 
 # Whether a release without packet filters has set the machine up, and it still has none.
@@ -133,6 +156,7 @@ remove_filter_units() {
 
 # Removes filter and keys. The keys stay if nobody could log in without them.
 remove_access() {
+    [ ! -e "$var/keys.lock" ] || set_transfer_key ''
     [ -e "$access" ] || return 0
     remove_filter_units
     load_filter /nonexistent

@@ -1,5 +1,6 @@
 # Installs the failover agent, or gives it other settings, which it reads without a restart.
-# Q_OWNER; Q_PRINT; Q_SETTINGS; Q_AGENT: sha256 of its program; Q_PORT: where it listens.
+# After programs.sh. Q_OWNER; Q_PRINT; Q_SETTINGS; Q_PORT: where it listens.
+# Q_UPDATE: not empty if the binary of a working agent may be replaced.
 # Q_USES_API, Q_SERVICES: not empty if it calls the API server, or configures HAProxy for Services.
 
 check_prepared
@@ -8,19 +9,37 @@ systemd || fail 65 "the failover agent needs systemd"
 has nft || install_packages nftables
 has conntrack || install_packages conntrack
 
-is_wanted() {
-    [ -x "$1" ] && [ "$(sha256 <"$1")" = "$Q_AGENT" ]
-}
-if ! is_wanted "$failover_program"; then
-    if ! is_wanted "$agent"; then
-        echo "wants agent"
-        exit 0
+program_sum=$(failover_sum)
+needs_program() {
+    [ -x "$failover_program" ] && [ -n "$program_sum" ] || return 0
+    if [ -n "$Q_UPDATE" ] && [ "$program_sum" != "${desired_sum:-$program_sum}" ]; then
+        can_replace "$failover_program" || fail_rejected "$failover_program" failover
+    else
+        ! failover_is_sound && can_replace "$failover_program" &&
+            { [ "$program_sum" != "$desired_sum" ] || ! is_desired "$failover_program"; }
     fi
-    ln -f "$agent" "$failover_program"
-fi
-if ! said=$("$failover_program" failover run --help 2>&1); then
-    fail 65 "the failover agent does not run on this machine ($(uname -m)): set --agent to a static Quorate" \
-        "binary of this release for that architecture: $(echo "$said" | head -n 1)"
+}
+previous=$var/failover.previous
+if needs_program; then
+    stage_program "$failover_program"
+    if ! said=$("$failover_program.next" failover run --help 2>&1); then
+        rm -f "$failover_program.next"
+        fail 65 "the failover agent does not run on this machine ($(uname -m)): set --agent to a static agent" \
+            "of this release for that architecture: $(echo "$said" | head -n 1)"
+    fi
+    # The rest has to finish even if the connection breaks.
+    trap '' HUP PIPE
+    # A binary without a unit has never run.
+    [ -e "$failover_unit" ] || rm -f "$failover_program"
+    if [ -e "$failover_program" ] && [ ! -e "$failover_program.previous" ]; then
+        rm -rf "$previous"
+        mkdir "$previous"
+        for file in "$failover_unit" "$identity_unit" "$var/failover" "$var/failover.json"; do
+            [ ! -e "$file" ] || cp -p "$file" "$previous/"
+        done
+    fi
+    replace_program "$failover_program"
+    program_sum=$desired_sum
 fi
 
 # From here on there is something to remove.
@@ -55,6 +74,7 @@ END
 }
 
 changed=
+[ ! -e "$failover_program.previous" ] || changed=yes
 # It stays once it is there, because the agent may have to take back what it did.
 if [ -n "$Q_USES_API" ] || [ -e "$identity_unit" ]; then
     wants=Wants=quorate-failover-identity.service
@@ -77,7 +97,7 @@ ReadWritePaths=$var
 END
 fi
 write_if_changed "$failover_unit" <<END
-# Program: $Q_AGENT
+# Program: $program_sum
 [Unit]
 Description=Failover agent of Quorate
 After=quorate-mesh.service
@@ -99,14 +119,43 @@ WantedBy=multi-user.target
 END
 [ -z "$changed" ] || systemctl daemon-reload
 enable_at_boot quorate-failover.service
-systemctl "${changed:+re}start" quorate-failover.service
-tries=0
-until ss -Hltnp "sport = :$Q_PORT and not src 127.0.0.1" | grep -q quorate-fail; do
-    tries=$((tries + 1))
-    if [ "$tries" -ge 100 ]; then
-        journalctl -q --no-pager -n 10 -u quorate-failover.service >&2 || true
-        fail 1 "quorate-failover.service does not start"
-    fi
-    sleep 0.1
-done
+
+starts_listening() {
+    tries=0
+    until ss -Hltnp "sport = :$Q_PORT and not src 127.0.0.1" | grep -q quorate-fail; do
+        tries=$((tries + 1))
+        [ "$tries" -lt 100 ] || return 1
+        sleep 0.1
+    done
+}
+# The wait also lets a witness finish its first pings before the next witness restarts.
+keeps_running() {
+    set -- quorate-failover.service ${wants:+quorate-failover-identity.service}
+    sleep 1
+    processes=$(systemctl show -p MainPID "$@")
+    sleep 3
+    [ "$(systemctl show -p MainPID "$@")" = "$processes" ] && ! echo "$processes" | grep -qx MainPID=0
+}
+restore_agent() {
+    restore_program "$failover_program"
+    systemctl stop quorate-failover.service || true
+    for file in "$failover_unit" "$identity_unit" "$var/failover" "$var/failover.json"; do
+        if [ -e "$previous/${file##*/}" ]; then cp -p "$previous/${file##*/}" "$file"; else rm -f "$file"; fi
+    done
+    rm -rf "$previous"
+    systemctl daemon-reload
+    systemctl start quorate-failover.service && starts_listening ||
+        fail 1 "quorate-failover.service starts neither with the new agent nor with the previous one"
+    fail_rejected "$failover_program" failover
+}
+
+systemctl "${changed:+re}start" quorate-failover.service || true
+if [ -e "$failover_program.previous" ]; then
+    { starts_listening && keeps_running; } || restore_agent
+    accept_program "$failover_program"
+    rm -rf "$previous"
+elif ! starts_listening; then
+    journalctl -q --no-pager -n 10 -u quorate-failover.service >&2 || true
+    fail 1 "quorate-failover.service does not start"
+fi
 echo "$Q_PRINT $(failover_digest)" | write_file "$var/failover"

@@ -1,8 +1,6 @@
 # Sets up the mesh interface of a machine, also for reboots, and what reaches the machine past the mesh.
-# After access.sh, set_access.sh, other_firewalls.sh and other_cluster.sh. Prints its public key.
-# Q_OWNER; Q_PRINT; Q_ADDRESS; Q_PORT; Q_MTU;
-# Q_UP: the script for boots; Q_AGENT: sha256 of the agent's binary, or empty where there is none.
-# Q_AGENT_VERIFIED: set if the upload has just verified that checksum.
+# After programs.sh, access.sh, set_access.sh, other_firewalls.sh and other_cluster.sh. Prints its public key.
+# Q_OWNER; Q_PRINT; Q_ADDRESS; Q_PORT; Q_MTU; Q_UP: the script for boots.
 
 check_prepared
 # A machine that becomes no node can share the mesh with another cluster, but not a packet filter.
@@ -30,12 +28,15 @@ if [ -z "$plane" ]; then
         plane=kernel
     fi
 fi
+agent_sum=
 if [ $plane = agent ]; then
-    [ -n "$Q_AGENT" ] || fail 65 "this kernel has no WireGuard, and there is no mesh agent to upload"
     [ -c /dev/net/tun ] || fail 65 "this kernel has neither WireGuard nor /dev/net/tun for the mesh agent"
-    if [ ! -x "$agent" ] || { [ -z "${Q_AGENT_VERIFIED:-}" ] && [ "$(sha256 <"$agent")" != "$Q_AGENT" ]; }; then
-        echo "wants agent"
-        exit 0
+    [ ! -x "$agent" ] || [ ! -e "$mesh/peer" ] || agent_sum=$(peer_setting agent)
+    # A running agent stays, because update_mesh_agent.sh replaces it on one machine at a time.
+    if [ -z "$agent_sum" ] || { ! wg show "$interface" >/dev/null 2>&1 && can_replace "$agent"; }; then
+        stage_program "$agent"
+        mv -f "$agent.next" "$agent"
+        agent_sum=$desired_sum
     fi
 fi
 
@@ -49,14 +50,14 @@ address $Q_ADDRESS
 port $Q_PORT
 mtu $Q_MTU
 plane $plane
-agent $([ $plane = kernel ] || echo "$Q_AGENT")
+agent $agent_sum
 fingerprint 0
 END
 printf '%s\n' "$Q_UP" | write_file "$mesh/up.sh"
 
 # Whether the running agent can stay: it restarts if its binary or the MTU has changed.
 agent_can_stay() {
-    echo "$before" | grep -qx "agent $Q_AGENT" && echo "$before" | grep -qx "mtu $Q_MTU"
+    echo "$before" | grep -qx "agent $agent_sum" && echo "$before" | grep -qx "mtu $Q_MTU"
 }
 
 unit_text() {
@@ -103,11 +104,7 @@ if systemd; then
 elif [ $plane = agent ]; then
     if ! { agent_runs && agent_can_stay; }; then
         mesh_down
-        # Without a service manager: as a separate process, without our lock and pipes.
-        # shellcheck disable=SC2046 # a list of words
-        setsid $(nice_prefix 15) "$agent" mesh run --interface "$interface" --mtu "$Q_MTU" \
-            </dev/null >"$var/mesh.log" 2>&1 9>&- &
-        echo $! | write_file "$pidfile"
+        start_agent
     fi
     mesh_up
 else

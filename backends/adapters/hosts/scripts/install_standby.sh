@@ -1,14 +1,15 @@
 # Installs a standby, after it has shown that it could work. Standard input: its home, as a compressed tar.
-# Q_OWNER; Q_PRINT; Q_AGENT: sha256 of its program; Q_STATE: the bucket; Q_STANDBY: what identifies program and home.
+# After programs.sh. Q_OWNER; Q_PRINT; Q_STATE: the bucket; Q_STANDBY: what identifies program and home.
 # Q_KEEPS_HOME: not empty if there is no input; the standby keeps its home, and Q_STANDBY lacks the part for that.
 
 check_prepared
 lock
 systemd || fail 65 "a standby needs systemd"
-if [ ! -x "$standby_program" ] || [ "$(sha256 <"$standby_program")" != "$Q_AGENT" ]; then
-    cat >/dev/null
-    echo "wants agent"
-    exit 0
+# A standby of this release keeps its binary, so a change of settings uploads none.
+program=$standby_program
+if [ ! -x "$program" ] || ! grep -qsF "# Has: ${Q_STANDBY% *} " "$standby_unit"; then
+    stage_program "$standby_program"
+    program=$standby_program.next
 fi
 
 if [ -n "$Q_KEEPS_HOME" ]; then
@@ -36,11 +37,12 @@ said=$var/standby.log
 : >"$said"
 if ! systemd-run --quiet --collect --service-type=oneshot -p TimeoutStartSec=300 -p "WorkingDirectory=$new" \
     -p "Environment=HOME=$new" -p "EnvironmentFile=-$new/environment" -p "StandardError=append:$said" \
-    "$standby_program" standby --check --state "$Q_STATE" 2>/dev/null; then
-    rm -rf "$new"
+    "$program" standby --check --state "$Q_STATE" 2>/dev/null; then
+    rm -rf "$new" "$standby_program.next"
     [ -s "$said" ] || echo "the program does not run on $(uname -m): give --agent a static one" >"$said"
     fail 65 "a standby could not work here with the files of spec.standbys.home: $(tr -s '\n ' ' ' <"$said")"
 fi
+[ "$program" = "$standby_program" ] || mv -f "$program" "$standby_program"
 rm -rf "$standby_home" "$said"
 mv "$new" "$standby_home"
 

@@ -49,6 +49,12 @@ limit_retransmission_timeout() {
     set_sysctl net.ipv4.tcp_retries2 255
 }
 
+# raise_sysctl NAME MINIMUM: keeps a higher value, and one from the node pool's `sysctls`.
+raise_sysctl() {
+    ! grep -qs "^$1 = " /etc/sysctl.d/zz-quorate-pool.conf || return 0
+    [ "$(cat "/proc/sys/$(echo "$1" | tr . /)" 2>/dev/null || echo 0)" -gt "$2" ] || set_sysctl "$1" "$2"
+}
+
 for module in overlay br_netfilter; do
     modprobe -q "$module" 2>/dev/null || true
 done
@@ -61,6 +67,9 @@ grep -qw overlay /proc/filesystems || note "this kernel has no overlay file syst
 set_sysctl net.bridge.bridge-nf-call-iptables 1
 set_sysctl net.bridge.bridge-nf-call-ip6tables 1
 limit_retransmission_timeout
+# With cgroup v2, containerd's shims use up the default of 128 instances on a full node. These are the values of kOps.
+raise_sysctl fs.inotify.max_user_instances 8192
+raise_sysctl fs.inotify.max_user_watches 524288
 
 install_release
 configure_containerd

@@ -29,10 +29,10 @@ for file in etcd:manifests/etcd.yaml control-plane:manifests/kube-apiserver.yaml
         "$(yes_or_no [ -s "/etc/kubernetes/${file#*:}" ]) $kubelet"
 done
 [ ! -e "$var/settings" ] || sed 's/^/setting /' "$var/settings"
-# What the operating system waits for, if the manifest has a maintenance window.
+[ ! -e "$etc/owner" ] || ! asks_for_reboot || echo "reboot due"
+# What else the operating system waits for, if the manifest has a maintenance window.
 if [ -n "${Q_UPDATES:-}" ] && [ -e "$etc/owner" ]; then
     [ "$Q_UPDATES" != security ] || look_for_updates
-    ! asks_for_reboot || echo "reboot due"
     [ ! -e "$rebooting" ] || echo "reboot begun"
     echo "updates $(count_updates)"
 fi
@@ -80,12 +80,19 @@ for name in balancer api-proxy; do
         "$(yes_or_no proxy_is_sound)"
 done
 print_share
-# An agent of an earlier release is not confined, and uses the credentials of the cluster's administrator.
-failover_is_current() {
-    is_active quorate-failover.service && grep -qs '^NoNewPrivileges=' "$failover_unit"
-}
-[ ! -e "$var/failover" ] || echo "agent failover $(cat "$var/failover") $(failover_digest)" \
-    "$(yes_or_no failover_is_current)"
+if [ -e "$var/failover" ]; then
+    echo "agent failover $(cat "$var/failover") $(failover_digest) $(yes_or_no failover_is_sound)"
+    echo "failover-binary $(failover_sum)"
+fi
+[ ! -e "$etc/owner" ] || echo "architecture $(uname -m)"
+for file in "$opt"/programs/*; do
+    [ ! -e "$file" ] || echo "archive $file"
+done
+for name in balancer services api-proxy; do
+    select_proxy "$name"
+    [ -s "$proxy_pid" ] && read -r pid <"$proxy_pid" || continue
+    ! grep -qsE ' /(usr|lib).* \(deleted\)$' "/proc/$pid/maps" || echo "reload quorate-$name"
+done
 # Q_STANDBY: the program and the home that it should have; empty if they are not known here.
 standby_is_current() {
     is_active quorate-standby.service && grep -qsF "# Has: ${Q_STANDBY:-}" /etc/systemd/system/quorate-standby.service

@@ -8,4 +8,4 @@ close_other_firewall
 mesh_down
 rm -f "$unit"
 systemd && systemctl daemon-reload
-rm -rf "$mesh" "${opt:?}/bin"
+rm -rf "$mesh" "${opt:?}/bin" "$opt/programs"

@@ -1,57 +1,74 @@
-//! Brings Quorate's own program to machines, as their mesh agent, failover agent or standby.
+//! Installs the failover agent, and observes and updates the binaries of both agents.
 
 use crate::machine::RemoteMachine;
+use crate::programs::{NodePrograms, ProgramRole};
 use crate::scripts::{
-    FAILOVER_LIB, HAPROXY_LIB, INSTALL_FAILOVER, PACKAGES, READ_FAILOVER, STANDBY_LIB,
-    TELL_FAILOVER, UPLOAD_AGENT,
+    FAILOVER_LIB, HAPROXY_LIB, INSTALL_FAILOVER, MESH_DOWN, PACKAGES, PROGRAMS, READ_FAILOVER,
+    STANDBY_LIB, TELL_FAILOVER, UPDATE_MESH_AGENT,
 };
 use crate::{JobOutput, JobRunner, LIMIT, MachineAdapter, MachineJob, PREPARE_LIMIT};
-use quorate_manifest::manifest::{Manifest, Role};
-use quorate_model::call::{ApiError, CallResult, ErrorClass, Reply};
+use quorate_model::call::{AgentKind, AgentVersion, ApiError, Call, CallResult, Reply};
 use quorate_model::graph::FAILOVER_PORT;
 use quorate_model::resource::{ResourceId, ResourceSpec};
-use sha2::{Digest, Sha256};
 use std::net::Ipv4Addr;
-use std::os::unix::fs::MetadataExt;
-use std::path::PathBuf;
-use std::sync::Mutex;
-use std::time::Duration;
-
-/// The program has about 15 MB, which takes this long at 1 Mb/s.
-const UPLOAD_LIMIT: Duration = Duration::from_secs(180);
-
-/// The title of an upload, and the name of its file.
-pub(crate) struct AgentUpload {
-    pub(crate) title: &'static str,
-    pub(crate) file: &'static str,
-}
-
-pub(crate) const MESH_AGENT: AgentUpload = AgentUpload {
-    title: "upload the mesh agent",
-    file: "quorate",
-};
-const FAILOVER_AGENT: AgentUpload = AgentUpload {
-    title: "upload the failover agent",
-    file: "quorate-failover",
-};
 
 impl<R: JobRunner> MachineAdapter<R> {
-    /// Uploads the mesh agent first to the node pool in which a new cluster is initialized.
+    /// The programs that it can install on machines.
+    pub fn programs(&self) -> &NodePrograms {
+        &self.programs
+    }
+
+    /// Sets whether it observes the versions of agents. A standby does not, because its own agents may be the old ones.
     #[must_use]
-    pub fn with_upload_order(mut self, manifest: &Manifest) -> Self {
-        let pools = manifest.spec.node_pools.iter();
-        self.uploads.first_pool = pools
-            .filter(|pool| pool.roles.contains(&Role::ControlPlane) && pool.node_range().0 > 0)
-            .map(|pool| pool.name.to_string())
-            .min();
+    pub fn with_agent_updates(mut self, updates_agents: bool) -> Self {
+        self.updates_agents = updates_agents;
         self
     }
 
-    /// The agent reads the spec as its settings.
+    /// The agents in the output of `scripts/probe.sh`.
+    pub(crate) async fn agent_versions(&self, probe: &JobOutput) -> Vec<AgentVersion> {
+        let mut versions = Vec::new();
+        let uname = probe.value("architecture").unwrap_or_default();
+        for (agent, fact) in [
+            (AgentKind::Failover, "failover-binary"),
+            (AgentKind::Mesh, "peer agent"),
+        ] {
+            let Some(installed) = probe
+                .value(fact)
+                .filter(|it| self.updates_agents && !it.is_empty())
+            else {
+                continue;
+            };
+            let desired = match self.programs.get(ProgramRole::Agent, uname) {
+                Ok(program) => program.digest().await.ok().cloned(),
+                Err(_) => None,
+            };
+            versions.push(AgentVersion {
+                agent,
+                installed: installed.to_owned(),
+                desired,
+            });
+        }
+        versions
+    }
+
+    /// Replaces the outdated agents of a machine. The failover agent is first, because its failure interrupts no traffic.
+    pub(crate) async fn update_agents(&self, call: &Call, at: &RemoteMachine<'_, R>) -> CallResult {
+        if let Some(failover) = &call.resource {
+            self.install_failover(at, &failover.spec, true).await?;
+        }
+        let parts = [PROGRAMS, MESH_DOWN, UPDATE_MESH_AGENT];
+        let job = MachineJob::changing("update the mesh agent", &parts, PREPARE_LIMIT);
+        self.run_with_program(at, job, ProgramRole::Agent).await?;
+        Ok(Reply::Done)
+    }
+
+    /// The agent reads the spec as its settings. Without `updates_binary`, a working agent keeps its binary.
     pub(crate) async fn install_failover(
         &self,
         at: &RemoteMachine<'_, R>,
         spec: &ResourceSpec,
+        updates_binary: bool,
     ) -> CallResult {
         let ResourceSpec::FailoverAgent {
             address,
@@ -66,16 +83,18 @@ impl<R: JobRunner> MachineAdapter<R> {
         let flag = |is_set: bool| if is_set { "yes" } else { "" }.to_owned();
         let parts = [
             PACKAGES,
+            PROGRAMS,
             FAILOVER_LIB,
             HAPROXY_LIB,
             STANDBY_LIB,
             INSTALL_FAILOVER,
         ];
         let job = MachineJob::changing("set up the failover agent", &parts, PREPARE_LIMIT)
+            .with("Q_UPDATE", flag(updates_binary))
             .with("Q_USES_API", flag(uses_api))
             .with("Q_SERVICES", flag(!duties.controllers.is_empty()))
             .with("Q_PRINT", format!("{:016x}", spec.fingerprint()));
-        self.run_with_agent(at, with_settings(job, spec), FAILOVER_AGENT)
+        self.run_with_program(at, with_settings(job, spec), ProgramRole::Agent)
             .await?;
         Ok(Reply::Done)
     }
@@ -102,43 +121,11 @@ impl<R: JobRunner> MachineAdapter<R> {
         };
         let title = "change the failover agent's settings";
         let job = MachineJob::changing(title, &[TELL_FAILOVER], LIMIT);
-        if wants_agent(&at.run(with_settings(job, &spec)).await?) {
-            self.install_failover(&at, &spec).await?;
+        let output = at.run(with_settings(job, &spec)).await?;
+        if output.value("wants") == Some("installation") {
+            self.install_failover(&at, &spec, false).await?;
         }
         Ok(true)
-    }
-
-    /// Runs a job. If it asks for the program, uploads that, and runs it again.
-    pub(crate) async fn run_with_agent(
-        &self,
-        at: &RemoteMachine<'_, R>,
-        job: MachineJob<'_>,
-        AgentUpload { title, file }: AgentUpload,
-    ) -> Result<JobOutput, ApiError> {
-        let binary = self.agent_binary.as_ref();
-        let digest = binary.map(AgentBinary::digest).transpose()?;
-        let job = job.with("Q_AGENT", digest.clone().unwrap_or_default());
-        let output = at.run_with_packages(job.clone()).await?;
-        if !wants_agent(&output) {
-            return Ok(output);
-        }
-        let Some(digest) = digest else {
-            let message = format!("cannot {title}: specify the Quorate binary with --agent");
-            return Err(ApiError::new(ErrorClass::Invalid, message));
-        };
-        let upload = MachineJob {
-            input: binary.map(|it| it.path.as_path()),
-            ..MachineJob::changing(title, &[UPLOAD_AGENT], UPLOAD_LIMIT)
-        };
-        let turn = match file == MESH_AGENT.file {
-            true => self.uploads.turn(&at.machine).await,
-            false => None,
-        };
-        at.run(upload.with("Q_AGENT", digest).with("Q_TO", file.to_owned()))
-            .await?;
-        drop(turn);
-        let job = job.with("Q_AGENT_VERIFIED", "yes".to_owned());
-        at.run_with_packages(job).await
     }
 }
 
@@ -146,10 +133,6 @@ fn with_settings<'a>(job: MachineJob<'a>, spec: &ResourceSpec) -> MachineJob<'a>
     let settings = serde_json::to_string(spec).expect("a spec is plain data");
     job.with("Q_SETTINGS", settings)
         .with("Q_PORT", FAILOVER_PORT.to_string())
-}
-
-fn wants_agent(output: &JobOutput) -> bool {
-    output.stdout.lines().any(|line| line == "wants agent")
 }
 
 /// The stored settings of a witness, with other avoided machines.
@@ -169,59 +152,10 @@ fn with_avoided(settings: &str, avoided: &[Ipv4Addr]) -> Option<ResourceSpec> {
     }
 }
 
-/// Inode, size and time of the last change, which tell a file from its replacement.
-type FileVersion = (u64, u64, i64, i64);
-
-/// The file of the program. All machines need its checksum, and no other call proceeds while that is computed.
-pub(crate) struct AgentBinary {
-    path: PathBuf,
-    known: Mutex<Option<(FileVersion, String)>>,
-}
-
-impl AgentBinary {
-    pub(crate) fn new(path: PathBuf) -> Self {
-        let known = Mutex::default();
-        Self { path, known }
-    }
-
-    /// Its SHA-256, in hexadecimal. The file is read again only if it has changed.
-    fn digest(&self) -> Result<String, ApiError> {
-        let unreadable = |error: std::io::Error| {
-            let message = format!("cannot read the agent {}: {error}", self.path.display());
-            ApiError::new(ErrorClass::Invalid, message)
-        };
-        let file = std::fs::metadata(&self.path).map_err(unreadable)?;
-        let version = (file.ino(), file.len(), file.ctime(), file.ctime_nsec());
-        let mut known = self.known.lock().expect("hashing does not panic");
-        if let Some((_, digest)) = known.as_ref().filter(|it| it.0 == version) {
-            return Ok(digest.clone());
-        }
-        let bytes = std::fs::read(&self.path).map_err(unreadable)?;
-        let digest = format!("{:x}", Sha256::digest(bytes));
-        *known = Some((version, digest.clone()));
-        Ok(digest)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use quorate_model::resource::AgentDuties;
-
-    #[test]
-    fn a_replaced_program_gets_a_new_checksum() {
-        let folder = tempfile::tempdir().unwrap();
-        let (path, new) = (folder.path().join("quorate"), folder.path().join("new"));
-        let binary = AgentBinary::new(path.clone());
-        for text in ["one", "two"] {
-            std::fs::write(&new, text).unwrap();
-            std::fs::rename(&new, &path).unwrap();
-            assert_eq!(
-                binary.digest().unwrap(),
-                format!("{:x}", Sha256::digest(text))
-            );
-        }
-    }
 
     #[test]
     fn only_a_witness_gets_avoided_machines_and_it_keeps_its_other_settings() {

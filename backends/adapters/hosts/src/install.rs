@@ -23,6 +23,9 @@ const RESET_LIMIT: Duration = Duration::from_secs(180);
 
 impl<R: JobRunner> MachineAdapter<R> {
     pub(crate) async fn install(&self, call: &Call, at: &RemoteMachine<'_, R>) -> CallResult {
+        if call.target.is_agents() {
+            return self.update_agents(call, at).await;
+        }
         let Some(resource) = &call.resource else {
             let message = format!("{} {}: the call has no spec", call.verb, call.target);
             return Err(ApiError::new(ErrorClass::Invalid, message));
@@ -65,7 +68,9 @@ impl<R: JobRunner> MachineAdapter<R> {
                 Ok(Reply::Done)
             }
             ResourceSpec::Peer { .. } => self.install_peer(at, &resource.spec, fingerprint).await,
-            ResourceSpec::FailoverAgent { .. } => self.install_failover(at, &resource.spec).await,
+            ResourceSpec::FailoverAgent { .. } => {
+                self.install_failover(at, &resource.spec, false).await
+            }
             ResourceSpec::Standby { .. } => self.install_standby(at, fingerprint).await,
             ResourceSpec::Links { keepalive_s } => {
                 set_links(call, at, *keepalive_s, fingerprint).await

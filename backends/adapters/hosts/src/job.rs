@@ -119,6 +119,12 @@ pub struct JobOutput {
 }
 
 impl JobOutput {
+    /// The rest of the first line of standard output that starts with these words.
+    pub(crate) fn value(&self, name: &str) -> Option<&str> {
+        let mut lines = self.stdout.lines();
+        lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(' '))
+    }
+
     /// Notes for people: the lines of standard error that start with `note: `.
     #[must_use]
     pub fn notes(&self) -> Vec<String> {

@@ -10,6 +10,7 @@ mod agents;
 mod authorities;
 mod certificates;
 mod containerd;
+mod delivery;
 mod destination;
 mod egress;
 mod firewall;
@@ -23,12 +24,14 @@ mod known_hosts;
 mod kubernetes;
 mod life_signs;
 mod links;
+mod local_file;
 mod machine;
 mod maintenance;
 mod package_source;
 mod packages;
 mod peer;
 mod probe;
+pub mod programs;
 pub mod rotate;
 mod routes;
 mod rtt;
@@ -39,9 +42,9 @@ mod ssh;
 mod standby;
 mod support;
 mod traffic;
+mod transfer;
 mod trial;
 mod upload;
-mod upload_order;
 mod x509;
 
 pub use destination::{SshDestination, SshDestinations, SshIdentity};
@@ -91,7 +94,7 @@ pub struct MachineSettings {
     pub destinations: Arc<dyn SshDestinations>,
     /// The pinned host keys.
     pub host_keys: Arc<dyn HostKeyStore>,
-    /// The `quorate` binary: the failover agent, and the mesh agent of machines whose kernel has no WireGuard.
+    /// The value of `--agent`: see [`programs`].
     pub agent_binary: Option<PathBuf>,
     /// Where the packages of Kubernetes come from; none: the package repository of the project.
     pub packages: Option<Packages>,
@@ -109,8 +112,10 @@ pub struct MachineAdapter<R = SshRunner> {
     cluster: String,
     uid: u64,
     destinations: Arc<dyn SshDestinations>,
-    agent_binary: Option<agents::AgentBinary>,
-    uploads: upload_order::UploadOrder,
+    programs: programs::NodePrograms,
+    program_sources: delivery::ProgramSources,
+    /// See [`Self::with_agent_updates`].
+    updates_agents: bool,
     release: ReleaseSettings,
     /// See [`SshTimeouts::trial`].
     trial: Duration,
@@ -172,14 +177,15 @@ impl<R: JobRunner> MachineAdapter<R> {
             late_login_pools: Vec::new(),
             standbys: None,
             host_settings: None,
+            program_sources: delivery::ProgramSources::new(Arc::clone(&settings.host_keys)),
             host_keys: settings.host_keys,
             shares: KnownShares::default(),
             runner,
             cluster: settings.cluster,
             uid: settings.uid,
             destinations: settings.destinations,
-            agent_binary: settings.agent_binary.map(agents::AgentBinary::new),
-            uploads: upload_order::UploadOrder::default(),
+            programs: programs::NodePrograms::find(settings.agent_binary.as_deref()),
+            updates_agents: true,
             trial: settings.timeouts.trial,
             release: ReleaseSettings {
                 source: PackageSource::from_manifest(settings.packages.as_ref()),
@@ -256,10 +262,13 @@ impl<R: JobRunner> MachineAdapter<R> {
                         "Q_STANDBY",
                         self.standbys.iter().map(StandbySetup::expected).collect(),
                     );
+                self.program_sources.forget(&machine);
                 let output = at.run(job).await?;
                 let mut report = probe::parse_probe(&output.stdout, &at.owner);
                 if report.marked {
                     self.shares.observe(&at, &output.stdout, &mut report);
+                    self.program_sources.observe(&at, &output.stdout);
+                    report.software.agents = self.agent_versions(&output).await;
                     let now = SystemTime::now();
                     report.certificates = certificates::parse_certificates(&output.stdout, now);
                     report.kubelet_certificate = certificates::kubelet_age(&output.stdout, now);
@@ -348,7 +357,15 @@ impl<R: JobRunner> MachineAdapter<R> {
             let message = format!("{machine}: its address is not known yet");
             return Err(ApiError::new(ErrorClass::Busy, message));
         };
-        Ok(RemoteMachine {
+        Ok(self.machine_at(machine, destination))
+    }
+
+    fn machine_at(
+        &self,
+        machine: &ResourceId,
+        destination: SshDestination,
+    ) -> RemoteMachine<'_, R> {
+        RemoteMachine {
             runner: &self.runner,
             owner: format!("{} {:016x} {machine}", self.cluster, self.uid),
             machine: machine.clone(),
@@ -356,7 +373,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             serial: None,
             distribution: self.distribution.as_ref(),
             notes: Mutex::default(),
-        })
+        }
     }
 }
 

@@ -32,14 +32,16 @@ impl<R: JobRunner> RemoteMachine<'_, R> {
             .runner
             .run(&self.machine, &self.destination, &job)
             .await?;
-        let mut notes = self.notes.lock().unwrap_or_else(PoisonError::into_inner);
-        for note in output.notes() {
-            // A repeated job prints its notes again.
-            if !notes.contains(&note) {
-                notes.push(note);
-            }
-        }
+        output.notes().into_iter().for_each(|note| self.note(note));
         Ok(output)
+    }
+
+    pub(crate) fn note(&self, note: String) {
+        let mut notes = self.notes.lock().unwrap_or_else(PoisonError::into_inner);
+        // A repeated job prints its notes again.
+        if !notes.contains(&note) {
+            notes.push(note);
+        }
     }
 
     pub(crate) fn into_notes(self) -> Vec<String> {

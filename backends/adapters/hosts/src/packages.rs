@@ -7,13 +7,13 @@
 
 pub(crate) mod files;
 
+use crate::local_file::{LocalFile, run_blocking};
 use files::{PackageFiles, runs_on_control_planes_only};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use quorate_model::call::{ApiError, ErrorClass};
 use std::io::{self, BufWriter};
-use std::path::{Path, PathBuf};
-use tempfile::NamedTempFile;
+use std::path::Path;
 use tokio::sync::Mutex;
 
 /// The folders of a release of Kubernetes.
@@ -41,7 +41,7 @@ pub(crate) struct PackageTar {
 #[derive(Default)]
 struct BuiltTar {
     digest: Option<String>,
-    tar: Option<NamedTempFile>,
+    tar: Option<LocalFile>,
 }
 
 impl PackageTar {
@@ -89,19 +89,19 @@ impl PackageTar {
         Ok(digest)
     }
 
-    /// The path of the compressed archive, which exists as long as this value.
-    pub(crate) async fn tar(&self, digest: &str) -> Result<PathBuf, ApiError> {
+    /// The compressed archive.
+    pub(crate) async fn tar(&self, digest: &str) -> Result<LocalFile, ApiError> {
         let mut made = self.made.lock().await;
         if made.tar.is_none() {
             let choice = self.choice.clone();
             let make = move || {
-                let file = NamedTempFile::with_prefix("quorate-packages-")?;
+                let file = tempfile::tempfile()?;
                 // The fastest level: programs shrink to half, and most images are compressed
                 // already.
                 let gzip = GzEncoder::new(BufWriter::new(file), Compression::fast());
                 let (digest, gzip) = choice.write(gzip)?;
                 let file = gzip.finish()?.into_inner();
-                Ok((digest, file.map_err(io::IntoInnerError::into_error)?))
+                Ok((digest, LocalFile::read(file?)?))
             };
             let (found, file) = self.run_blocking(make).await?;
             if made.digest.as_ref() != Some(&found) {
@@ -119,8 +119,7 @@ impl PackageTar {
             Some(digest),
             "the archive has the digest that the machine got"
         );
-        let tar = made.tar.as_ref().expect("it was made");
-        Ok(tar.path().to_owned())
+        Ok(made.tar.clone().expect("it was made"))
     }
 
     /// Runs slow work on another thread.
@@ -128,15 +127,8 @@ impl PackageTar {
         &self,
         work: impl FnOnce() -> io::Result<T> + Send + 'static,
     ) -> Result<T, ApiError> {
-        let done = tokio::task::spawn_blocking(work).await;
-        done.expect("reading files does not panic")
-            .map_err(|error| {
-                let message = format!(
-                    "cannot read the packages in {}: {error}",
-                    self.choice.folder.display()
-                );
-                ApiError::new(ErrorClass::Invalid, message)
-            })
+        let what = format!("the packages in {}", self.choice.folder.display());
+        run_blocking(&what, work).await
     }
 }
 
@@ -178,6 +170,7 @@ mod tests {
         let packages = PackageTar::release(folder.path());
         let digest = packages.digest().await.unwrap();
         let tar = packages.tar(&digest).await.unwrap();
+        let tar = tar.chunk(0, tar.size).await.unwrap().into_temp_path();
         assert_eq!(sha256sum(&tar), digest);
 
         let out = TempDir::new().unwrap();
@@ -197,8 +190,6 @@ mod tests {
             assert_eq!(found, mode, "{name}");
         }
         assert!(!out.path().join("MANIFEST").exists());
-        drop(packages);
-        assert!(!tar.exists());
     }
 
     #[tokio::test]
@@ -220,7 +211,7 @@ mod tests {
         let packages = PackageTar::release(folder.path());
         let digest = packages.digest().await.unwrap();
         fs::write(folder.path().join("bin/kubeadm"), "#!/bin/zsh").unwrap();
-        let error = packages.tar(&digest).await.unwrap_err();
+        let error = packages.tar(&digest).await.err().unwrap();
         assert_eq!(error.class, ErrorClass::Retryable);
         let digest = packages.digest().await.unwrap();
         assert!(packages.tar(&digest).await.is_ok());

@@ -3,12 +3,12 @@
 //! A mistake in the last two could lock Quorate out. So the machine takes them back after a while,
 //! unless a job confirms them over a new connection.
 
-use crate::agents::MESH_AGENT;
 use crate::firewall::{client_ports, firewall_rules, inside_interfaces};
 use crate::machine::RemoteMachine;
+use crate::programs::ProgramRole;
 use crate::scripts::{
     ACCESS, CONFIRM_ACCESS, INSTALL_PEER, MESH_DOWN, MESH_UP, OTHER_CLUSTER, OTHER_FIREWALLS,
-    SET_ACCESS,
+    PROGRAMS, SET_ACCESS,
 };
 use crate::{JobRunner, LIMIT, MachineAdapter, MachineJob, job};
 use quorate_manifest::manifest::CniName;
@@ -35,6 +35,7 @@ fn peer_job(
         unreachable!("only the spec of a peer is set up");
     };
     let parts = [
+        PROGRAMS,
         MESH_DOWN,
         MESH_UP,
         ACCESS,
@@ -80,7 +81,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         fingerprint: u64,
     ) -> CallResult {
         let job = peer_job(spec, fingerprint, self.trial, self.cni);
-        let output = self.run_with_agent(at, job, MESH_AGENT).await?;
+        let output = self.run_with_program(at, job, ProgramRole::Agent).await?;
         let lines = output.stdout.lines();
         let mut keys = lines.filter_map(|line| line.strip_prefix("key "));
         let key: Option<MeshKey> = keys.next_back().and_then(|key| key.parse().ok());

@@ -50,6 +50,12 @@ pub(crate) fn parse_probe(probe: &str, owner: &str) -> MachineReport {
             .filter_map(|line| parse_service(line)),
     );
     view.installed.sort_unstable();
+    view.software.reboot_required = facts.all("reboot").contains(&"due");
+    view.software.reload_required = facts
+        .all("reload")
+        .iter()
+        .map(ToString::to_string)
+        .collect();
     let settings = facts.all("setting").iter().copied();
     let settings =
         settings.filter(|line| line.len() <= SETTING_BYTES && !line.contains(char::is_control));

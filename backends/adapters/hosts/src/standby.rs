@@ -1,8 +1,8 @@
 //! Installs Quorate on a machine as a standby, with the folder that the user has made for it.
 
-use crate::agents::AgentUpload;
 use crate::machine::RemoteMachine;
-use crate::scripts::{INSTALL_STANDBY, STANDBY_LIB};
+use crate::programs::ProgramRole;
+use crate::scripts::{INSTALL_STANDBY, PROGRAMS, STANDBY_LIB};
 use crate::{JobRunner, MachineAdapter, MachineJob, PREPARE_LIMIT};
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -132,7 +132,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         let keeps_home = if archive.is_none() { "yes" } else { "" };
         let job = MachineJob::changing(
             "set up the standby",
-            &[STANDBY_LIB, INSTALL_STANDBY],
+            &[PROGRAMS, STANDBY_LIB, INSTALL_STANDBY],
             PREPARE_LIMIT,
         )
         .with("Q_PRINT", format!("{fingerprint:016x}"))
@@ -143,15 +143,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             input: archive.as_ref().map(NamedTempFile::path),
             ..job
         };
-        self.run_with_agent(
-            at,
-            job,
-            AgentUpload {
-                title: "upload the standby",
-                file: "quorate-standby",
-            },
-        )
-        .await?;
+        self.run_with_program(at, job, ProgramRole::Standby).await?;
         Ok(Reply::Done)
     }
 }

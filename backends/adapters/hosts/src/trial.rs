@@ -102,6 +102,7 @@ impl<R: JobRunner> TrialMachine<'_, R> {
         let end = Instant::now() + PATIENCE;
         loop {
             match kubernetes::prepare(&self.at, &self.adapter.release, &node, 0).await {
+                Err(error) if error.made_progress => {}
                 Err(error) if error.class == ErrorClass::Busy && Instant::now() < end => {
                     sleep(PAUSE).await
                 }

@@ -5,13 +5,11 @@
 
 use crate::machine::RemoteMachine;
 use crate::packages::PackageTar;
-use crate::scripts::UPLOAD_PACKAGES;
+use crate::scripts::UNPACK_PACKAGES;
+use crate::transfer::REPORT_INTERVAL;
 use crate::{JobOutput, JobRunner, MachineJob};
 use quorate_model::call::{ApiError, ErrorClass};
-use std::time::Duration;
-
-/// A release with its images has about 500 MB, which takes this long at 5 Mb/s.
-const UPLOAD_PACKAGES_LIMIT: Duration = Duration::from_secs(800);
+use tokio::time::Instant;
 
 /// A request for packages.
 #[derive(Clone, Copy)]
@@ -71,14 +69,12 @@ impl<R: JobRunner> RemoteMachine<'_, R> {
         digest: String,
     ) -> Result<(), ApiError> {
         let tar = packages.tar(&digest).await?;
-        let carry = MachineJob {
-            input: Some(&tar),
-            ..MachineJob::changing(request.title, &[UPLOAD_PACKAGES], UPLOAD_PACKAGES_LIMIT)
-        };
-        let carry = carry
-            .with("Q_FROM", digest)
-            .with("Q_TO", request.to.to_owned());
-        self.run(carry).await?;
+        let to = format!("/opt/quorate/{}", request.to);
+        let until = Instant::now() + REPORT_INTERVAL;
+        self.upload(request.title, &tar, &format!("{to}.gz"), Some(until))
+            .await?;
+        let job = MachineJob::changing("unpack the packages", &[UNPACK_PACKAGES], tar.job_limit());
+        self.run(job.with("Q_TO", to)).await?;
         Ok(())
     }
 

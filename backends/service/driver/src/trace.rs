@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 /// An event as a trace stores it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[expect(clippy::large_enum_variant, reason = "most values are responses")]
 enum EventForm {
     Start,
     Answer { call: CallId, outcome: CallResult },

@@ -10,13 +10,14 @@ async fn call_uploads_the_mesh_agent_once() {
     std::fs::write(file.path(), "abc").unwrap();
     let key = format!("key {}", MeshKey([5; 32]));
     let says = [
-        "wants agent\n",
+        "wants program x86_64\n",
+        "wants offset 0\n",
         "note: SELinux may not let it be used\n",
         &key,
     ];
     let create = call(Verb::Create, Some(peer()), Kind::Peer, &[]);
     let error = hosts(&says, None, true).0.call(&create).await.unwrap_err();
-    assert!(error.detail.contains("binary with --agent"), "{error}");
+    assert!(error.detail.contains("no agent for x86_64"), "{error}");
     let (hosts, asked) = hosts(&says, Some(file.path().to_owned()), true);
     let outcome = hosts.call(&create).await;
     let view = MachineReport {
@@ -32,16 +33,12 @@ async fn call_uploads_the_mesh_agent_once() {
         .map(|asked| (asked.title, asked.input))
         .collect();
     let make = ("set up the mesh peer", false);
-    assert_eq!(titles, [make, ("upload the mesh agent", true), make]);
-    assert_eq!(argument(&asked[0], "Q_AGENT_VERIFIED"), None);
-    assert_eq!(argument(&asked[2], "Q_AGENT_VERIFIED"), Some("yes"));
+    let upload = |has_chunk| ("upload the agent", has_chunk);
+    assert_eq!(titles, [make, upload(false), upload(true), make]);
     // FIPS 180-2, appendix B.1.
     let digest = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
-    assert!(
-        asked
-            .iter()
-            .all(|asked| argument(asked, "Q_AGENT") == Some(digest))
-    );
+    assert!(argument(&asked[0], "Q_PROGRAMS").unwrap().contains(digest));
+    assert!(argument(&asked[2], "Q_TO").unwrap().contains(digest));
 }
 
 #[tokio::test]

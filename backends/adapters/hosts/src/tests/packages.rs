@@ -5,13 +5,15 @@ use super::*;
 use crate::packages::files::tests::archive;
 use quorate_manifest::manifest::{PackageArchive, PackageRepository, PinnedArchive};
 
+const UNPACK: (&str, bool) = ("unpack the packages", false);
+
 #[tokio::test]
 async fn call_uploads_kubernetes_packages_on_request() {
     let folder = tempfile::TempDir::new().unwrap();
     std::fs::create_dir(folder.path().join("bin")).unwrap();
     std::fs::write(folder.path().join("bin/kubeadm"), "x").unwrap();
     let path = folder.path().to_str().unwrap().to_owned();
-    let says = ["wants packages\n", "", "", ""];
+    let says = ["wants packages\n", "wants offset 0", "", "", "", ""];
     let packages = Some(Packages::Directory(path));
     let (hosts, asked) = hosts_with(&says, None, true, packages);
     let spec = kubernetes("v1.35.2");
@@ -22,11 +24,21 @@ async fn call_uploads_kubernetes_packages_on_request() {
     let asked = asked.lock().unwrap();
     let titles: Vec<_> = asked.iter().map(|a| (a.title, a.input)).collect();
     let prepare = ("prepare the machine for Kubernetes", false);
-    let bring = ("upload the packages of Kubernetes", true);
-    assert_eq!(titles, [prepare, bring, prepare, prepare]);
+    let upload = |has_chunk| ("upload the packages of Kubernetes", has_chunk);
+    assert_eq!(
+        titles,
+        [
+            prepare,
+            upload(false),
+            upload(true),
+            UNPACK,
+            prepare,
+            prepare
+        ]
+    );
     let digest = argument(&asked[0], "Q_FROM").unwrap();
     assert_eq!(digest.len(), 64);
-    assert!(asked.iter().all(|a| argument(a, "Q_FROM") == Some(digest)));
+    assert_eq!(argument(&asked[4], "Q_FROM"), Some(digest));
     for (name, value) in [
         ("Q_KUBERNETES", "1.35.2"),
         ("Q_SOURCE", "directory"),
@@ -53,7 +65,7 @@ async fn call_uploads_distribution_packages_on_request() {
     let request = "wants packages of its distribution\n";
     let packages = Some(Packages::Directory(path));
     let (hosts, asked) = hosts_with(
-        &[request, "", "", request, "", request],
+        &[request, "", "", "", request, "", "", request],
         None,
         true,
         packages,
@@ -72,10 +84,17 @@ async fn call_uploads_distribution_packages_on_request() {
     let asked = asked.lock().unwrap();
     let titles: Vec<_> = asked.iter().map(|a| (a.title, a.input)).collect();
     let work = ("configure HAProxy", false);
-    let bring = ("upload packages of the distribution", true);
-    assert_eq!(titles, [work, bring, work, work, bring, work]);
+    let bring = ("upload packages of the distribution", false);
+    assert_eq!(
+        titles,
+        [work, bring, UNPACK, work, work, bring, UNPACK, work]
+    );
     let digest = argument(&asked[0], "Q_UPLOADED").unwrap();
-    assert_eq!(argument(&asked[1], "Q_FROM"), Some(digest));
+    assert_eq!(argument(&asked[3], "Q_UPLOADED"), Some(digest));
+    assert_eq!(
+        argument(&asked[2], "Q_TO"),
+        Some("/opt/quorate/packages.tar")
+    );
 }
 
 #[tokio::test]
@@ -84,7 +103,7 @@ async fn call_fails_when_uploaded_packages_are_requested_again() {
     std::fs::create_dir(folder.path().join("bin")).unwrap();
     std::fs::write(folder.path().join("bin/kubeadm"), "x").unwrap();
     let path = folder.path().to_str().unwrap().to_owned();
-    let says = ["wants packages\n", "", "wants packages\n"];
+    let says = ["wants packages\n", "", "", "wants packages\n"];
     let (hosts, _) = hosts_with(&says, None, true, Some(Packages::Directory(path)));
     let create = call(Verb::Create, Some(kubernetes("1.35.2")), Kind::Host, &[]);
     let error = hosts.call(&create).await.unwrap_err();

@@ -360,13 +360,6 @@ fn advice_on_unfit_programs_helps() {
             &["stand_in bin/containerd 'echo containerd containerd.io v2.0.0'"],
         )],
     );
-    let script = include_str!("../../scripts/install_failover.sh");
-    let other_cpu = "agent=agent failover_program=./failover; is_wanted() { cmp -s $1 given; }
-        give() { rm -f agent; stand_in given \"$1\"; cp given agent; }; give 'exit 126'";
-    assert_helps(
-        part(script, "if ! is_wanted", "\n\n"),
-        &[(other_cpu, "set --agent to a static", &["give :"])],
-    );
     let script = include_str!("../../../cluster/scripts/steps.sh");
     let tool = part(script, "etcd_tool() {", "\n\n");
     assert_helps(

@@ -8,6 +8,7 @@ const SCRIPT: &str = concat!(
     include_str!("../../scripts/common.sh"),
     // Nothing of this machine's own.
     "\nopt=$PWD\nvar=$PWD/var\ncheck_prepared() { :; }\nsystemd() { :; }\nsha256() { echo same; }\n",
+    include_str!("../../scripts/programs.sh"),
     include_str!("../../scripts/standby_lib.sh"),
     "\nstandby_unit=$PWD/unit\n",
     include_str!("../../scripts/install_standby.sh"),
@@ -35,7 +36,8 @@ fn update_without_the_folder_keeps_the_home_and_its_digest() {
         Command::new("sh")
             .args(["-c", &format!("{input} | sh -c \"$0\""), SCRIPT])
             .envs([
-                ("Q_AGENT", "same"),
+                ("Q_PROGRAMS", "* same"),
+                ("Q_ROLE", "standby"),
                 ("Q_PRINT", "1"),
                 ("Q_STATE", "s3://a"),
                 ("PATH", &path),

@@ -111,7 +111,7 @@ impl StoredCluster {
     ) -> MachineAdapter {
         let pins = store.map_or_else(PinnedKeys::default, StateStore::pins);
         let machines = ssh_access::machines(manifest, &self.former, &self.inventory, problems);
-        let agent = agent.map_or_else(std::env::current_exe, |given| Ok(given.to_owned()));
+        let is_standby = store.is_some_and(|it| it.command() == LockHolder::STANDBY);
         let kubernetes = manifest.spec.kubernetes.as_ref();
         let hosts = MachineAdapter::new(MachineSettings {
             cluster: manifest.metadata.name.clone(),
@@ -122,7 +122,7 @@ impl StoredCluster {
                 manifest,
                 &self.former,
             )),
-            agent_binary: agent.ok(),
+            agent_binary: agent.map(Path::to_owned),
             packages: kubernetes.and_then(|k| k.packages.clone()),
             image_repository: kubernetes.and_then(|k| k.image_repository.clone()),
             parallel: SSH_SESSIONS_MAX,
@@ -138,9 +138,9 @@ impl StoredCluster {
             .with_standbys(store.and_then(|store| standby_setup(manifest, store)))
             .with_host_settings(HostSettingsSource {
                 manifest: Arc::clone(manifest),
-                compares_local_files: store.is_none_or(|it| it.command() != LockHolder::STANDBY),
+                compares_local_files: !is_standby,
             })
-            .with_upload_order(manifest)
+            .with_agent_updates(!is_standby)
             .with_maintenance(manifest.spec.maintenance.clone())
             .with_network_plugin(kubernetes.map(|k| k.cni.name))
             .with_authorities_after(kubernetes.and_then(|k| k.ca_issued_after))

@@ -188,10 +188,8 @@ fn journal_entries_round_trip() {
         etcd: CertificateHash([etcd; 32]),
     };
     let error = ApiError {
-        class: ErrorClass::Quota,
-        detail: "Größe; DROP TABLE journal; \0 \u{1F980}".to_owned(),
         retry_after: Some(Span(u64::MAX)),
-        made_progress: false,
+        ..ApiError::new(ErrorClass::Quota, "Größe; DROP TABLE journal; \0 \u{1F980}")
     };
     let mut entries = vec![
         JournalEntry::Initialised { uid: u64::MAX },

@@ -1,0 +1,201 @@
+//! Delivers a program to machines. It is uploaded once, and the machines copy it from each other over SSH.
+//!
+//! SSH works before the mesh exists, which a machine without the kernel's WireGuard needs, and opens no new port. Each
+//! machine serves one other machine at a time, so the number of copies doubles in each round.
+
+mod sources;
+
+pub(crate) use sources::ProgramSources;
+
+use crate::machine::RemoteMachine;
+use crate::programs::{NodeProgram, ProgramRole};
+use crate::scripts::{ACCESS, COPY_PROGRAM, OFFER_PROGRAM};
+use crate::transfer::{REPORT_INTERVAL, unfinished};
+use crate::{JobOutput, JobRunner, LIMIT, MachineAdapter, MachineJob};
+use quorate_model::call::{ApiError, ErrorClass};
+use sources::{DeliveryTurn, Reservation};
+use ssh_key::rand_core::OsRng;
+use ssh_key::{Algorithm, LineEnding, PrivateKey};
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+const POLL: Duration = Duration::from_millis(100);
+
+/// One program on its way to machines.
+struct Delivery<'a> {
+    program: &'a NodeProgram,
+    title: &'static str,
+    /// The compressed program on machines: see `scripts/programs.sh`.
+    path: String,
+    /// When the call reports its progress.
+    until: Instant,
+}
+
+enum CopyResult {
+    Complete,
+    Unfinished,
+    Failed(String),
+}
+
+impl<R: JobRunner> MachineAdapter<R> {
+    /// Runs a job that has `scripts/programs.sh`. If it requests its program, delivers that, and runs the job again.
+    pub(crate) async fn run_with_program(
+        &self,
+        at: &RemoteMachine<'_, R>,
+        job: MachineJob<'_>,
+        role: ProgramRole,
+    ) -> Result<JobOutput, ApiError> {
+        let job = job
+            .with("Q_ROLE", role.name().to_owned())
+            .with("Q_PROGRAMS", self.programs.checksums(role).await?);
+        let output = at.run_with_packages(job.clone()).await?;
+        let Some(uname) = output.value("wants program") else {
+            return Ok(output);
+        };
+        let program = self.programs.get(role, uname);
+        let program = program.map_err(|it| ApiError::new(ErrorClass::Invalid, it.to_string()))?;
+        let delivery = Delivery {
+            program,
+            title: match role {
+                ProgramRole::Agent => "upload the agent",
+                ProgramRole::Standby => "upload the standby",
+            },
+            path: format!(
+                "/opt/quorate/programs/{}-{}.gz",
+                role.name(),
+                program.digest().await?
+            ),
+            until: Instant::now() + REPORT_INTERVAL,
+        };
+        self.deliver(at, &delivery).await?;
+        let output = at.run_with_packages(job).await?;
+        if output.value("wants program").is_some() {
+            let message = format!(
+                "{}: the delivered {} is missing again",
+                at.machine,
+                role.name()
+            );
+            return Err(ApiError::new(ErrorClass::Retryable, message));
+        }
+        Ok(output)
+    }
+
+    async fn deliver(
+        &self,
+        at: &RemoteMachine<'_, R>,
+        delivery: &Delivery<'_>,
+    ) -> Result<(), ApiError> {
+        let (sources, path) = (&self.program_sources, delivery.path.as_str());
+        let progress = sources.request(at, path);
+        loop {
+            match sources.next_turn(at, path) {
+                DeliveryTurn::Done => return Ok(()),
+                DeliveryTurn::Wait => sleep(POLL).await,
+                DeliveryTurn::UploadTo(target) => {
+                    self.upload_program(at, &target, delivery).await?
+                }
+                DeliveryTurn::CopyFrom(source) => {
+                    match self.copy_program(at, &source, delivery).await? {
+                        CopyResult::Complete => sources.add(at, path),
+                        CopyResult::Unfinished => sources.note_progress(),
+                        CopyResult::Failed(why) => {
+                            if sources.copy_failed(at, &source.machine) {
+                                let source = &source.machine;
+                                at.note(format!("it cannot copy Quorate's program from {source} over SSH, so it gets its own upload: {why}"));
+                            }
+                        }
+                    }
+                }
+            }
+            if Instant::now() >= delivery.until {
+                return Err(ApiError {
+                    made_progress: sources.progress() != progress,
+                    ..unfinished("the program is being transferred to the machines".to_owned())
+                });
+            }
+        }
+    }
+
+    /// The target is another machine if an upload to that one is unfinished.
+    async fn upload_program(
+        &self,
+        at: &RemoteMachine<'_, R>,
+        target: &Reservation<'_>,
+        delivery: &Delivery<'_>,
+    ) -> Result<(), ApiError> {
+        let to = self.machine_at(&target.machine, target.destination.clone());
+        let archive = delivery.program.archive().await?;
+        match to
+            .upload(
+                delivery.title,
+                archive,
+                &delivery.path,
+                Some(delivery.until),
+            )
+            .await
+        {
+            Ok(()) => self.program_sources.add(&to, &delivery.path),
+            Err(error) if error.made_progress => {
+                self.program_sources.note_progress();
+                return Err(error);
+            }
+            Err(error) => {
+                self.program_sources.forget(&to.machine);
+                if to.machine == at.machine {
+                    return Err(error);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The source accepts a new key during the copy, and only for reading this program.
+    async fn copy_program(
+        &self,
+        at: &RemoteMachine<'_, R>,
+        source: &Reservation<'_>,
+        delivery: &Delivery<'_>,
+    ) -> Result<CopyResult, ApiError> {
+        let from = self.machine_at(&source.machine, source.destination.clone());
+        let key = PrivateKey::random(&mut OsRng, Algorithm::Ed25519).expect("Ed25519 is enabled");
+        let public = key.public_key().to_openssh().expect("a key has a text");
+        let private = key.to_openssh(LineEnding::LF).expect("a key has a text");
+        let offer = |key| {
+            MachineJob::changing("share the program", &[ACCESS, OFFER_PROGRAM], LIMIT)
+                .with("Q_FILE", delivery.path.clone())
+                .with("Q_KEY", key)
+        };
+        let offered = match from.run(offer(public)).await {
+            Ok(offered) => offered,
+            Err(error) => return Ok(CopyResult::Failed(error.detail)),
+        };
+        let value = |name| offered.value(name).unwrap_or_default().to_owned();
+        let port = source.destination.port.map(|it| it.to_string());
+        let job = MachineJob::changing("copy the program", &[COPY_PROGRAM], LIMIT * 2)
+            .with("Q_FILE", delivery.path.clone())
+            .with("Q_SUM", delivery.program.digest().await?.clone())
+            .with("Q_KEY", private.to_string())
+            .with("Q_USER", value("user"))
+            .with(
+                "Q_HOST_KEY",
+                self.host_keys.get(&from.machine).unwrap_or_default(),
+            )
+            .with("Q_MESH", value("mesh"))
+            .with("Q_MESH_PORT", value("port"))
+            .with("Q_HOST", source.destination.address.clone())
+            .with("Q_PORT", port.unwrap_or_else(|| value("port")));
+        let output = at.run(job).await;
+        if let Err(error) = from.run(offer(String::new())).await {
+            at.note(format!(
+                "a transfer key was not removed, and expires in two hours: {}",
+                error.detail
+            ));
+        }
+        let output = output?;
+        Ok(match (output.value("failed"), output.value("unfinished")) {
+            (Some(why), _) => CopyResult::Failed(why.to_owned()),
+            (None, Some(_)) => CopyResult::Unfinished,
+            (None, None) => CopyResult::Complete,
+        })
+    }
+}

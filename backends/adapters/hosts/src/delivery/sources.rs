@@ -1,0 +1,180 @@
+//! Which machines have a program, and where the next machine gets it from. Does not run any job.
+
+use crate::destination::SshDestination;
+use crate::host_keys::HostKeyStore;
+use crate::machine::RemoteMachine;
+use quorate_model::resource::ResourceId;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+/// After so many failed copies, a machine gets its own upload.
+const COPY_ATTEMPTS: usize = 3;
+
+/// The programs on all machines, by the paths of their archives.
+pub(crate) struct ProgramSources {
+    machines: Mutex<BTreeMap<ResourceId, StoredPrograms>>,
+    host_keys: Arc<dyn HostKeyStore>,
+    /// Increases whenever a transfer advances.
+    progress: AtomicU64,
+}
+
+struct StoredPrograms {
+    destination: SshDestination,
+    /// A machine that was deleted or replaced no longer has this pinned key, and its address may be somebody else's.
+    host_key: Option<String>,
+    complete: BTreeSet<String>,
+    /// Uploads that have begun.
+    partial: BTreeSet<String>,
+    /// The sources from which this machine could not copy.
+    failed_sources: Vec<ResourceId>,
+    is_reserved: bool,
+}
+
+/// What a machine that needs a program does next.
+pub(super) enum DeliveryTurn<'a> {
+    Done,
+    Wait,
+    UploadTo(Reservation<'a>),
+    CopyFrom(Reservation<'a>),
+}
+
+/// A machine that takes part in no other transfer until this value is dropped.
+pub(super) struct Reservation<'a> {
+    sources: &'a ProgramSources,
+    pub(super) machine: ResourceId,
+    pub(super) destination: SshDestination,
+}
+
+impl Drop for Reservation<'_> {
+    fn drop(&mut self) {
+        if let Some(stored) = self.sources.lock().get_mut(&self.machine) {
+            stored.is_reserved = false;
+        }
+    }
+}
+
+impl ProgramSources {
+    pub(crate) fn new(host_keys: Arc<dyn HostKeyStore>) -> Self {
+        Self {
+            machines: Mutex::default(),
+            host_keys,
+            progress: AtomicU64::new(0),
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<ResourceId, StoredPrograms>> {
+        self.machines.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn update<R, T>(
+        &self,
+        at: &RemoteMachine<'_, R>,
+        change: impl FnOnce(&mut StoredPrograms) -> T,
+    ) -> T {
+        let mut machines = self.lock();
+        let stored = machines.entry(at.machine.clone());
+        change(stored.or_insert_with(|| StoredPrograms {
+            destination: at.destination.clone(),
+            host_key: self.host_keys.get(&at.machine),
+            complete: BTreeSet::new(),
+            partial: BTreeSet::new(),
+            failed_sources: Vec::new(),
+            is_reserved: false,
+        }))
+    }
+
+    pub(crate) fn forget(&self, machine: &ResourceId) {
+        self.lock().remove(machine);
+    }
+
+    /// Records the archives that `scripts/probe.sh` has listed.
+    pub(crate) fn observe<R>(&self, at: &RemoteMachine<'_, R>, probe: &str) {
+        for file in probe.lines().filter_map(|it| it.strip_prefix("archive ")) {
+            // See `scripts/receive.sh`.
+            let upload = file
+                .strip_suffix(".part")
+                .and_then(|it| it.rsplit_once('.'));
+            self.update(at, |stored| match upload {
+                Some((path, _checksum)) => stored.partial.insert(path.to_owned()),
+                None => stored.complete.insert(file.to_owned()),
+            });
+        }
+    }
+
+    /// Records that a machine lacks a program, and returns [`Self::progress`].
+    pub(super) fn request<R>(&self, at: &RemoteMachine<'_, R>, path: &str) -> u64 {
+        self.lock().retain(|machine, stored| {
+            stored.host_key == self.host_keys.get(machine)
+                && (*machine != at.machine || stored.destination == at.destination)
+        });
+        self.update(at, |stored| stored.complete.remove(path));
+        self.progress()
+    }
+
+    pub(super) fn add<R>(&self, at: &RemoteMachine<'_, R>, path: &str) {
+        self.update(at, |stored| {
+            stored.partial.remove(path);
+            stored.complete.insert(path.to_owned());
+            stored.failed_sources.clear();
+        });
+        self.note_progress();
+    }
+
+    /// Returns whether that was the machine's last attempt.
+    pub(super) fn copy_failed<R>(&self, at: &RemoteMachine<'_, R>, source: &ResourceId) -> bool {
+        self.update(at, |stored| {
+            stored.failed_sources.push(source.clone());
+            stored.failed_sources.len() == COPY_ATTEMPTS
+        })
+    }
+
+    pub(super) fn note_progress(&self) {
+        self.progress.fetch_add(1, Relaxed);
+    }
+
+    pub(super) fn progress(&self) -> u64 {
+        self.progress.load(Relaxed)
+    }
+
+    pub(super) fn next_turn<R>(&self, at: &RemoteMachine<'_, R>, path: &str) -> DeliveryTurn<'_> {
+        let (is_done, failed) = self.update(at, |it| {
+            (it.complete.contains(path), it.failed_sources.clone())
+        });
+        if is_done {
+            return DeliveryTurn::Done;
+        }
+        let mut machines = self.lock();
+        let may_copy = failed.len() < COPY_ATTEMPTS;
+        let holders = machines
+            .iter()
+            .filter(|(_, it)| may_copy && it.complete.contains(path));
+        // A source in the same node pool is near, and costs no egress.
+        let source = holders.min_by_key(|(id, it)| {
+            (
+                failed.contains(id),
+                it.is_reserved,
+                id.pool() != at.machine.pool(),
+            )
+        });
+        let begun = machines
+            .iter()
+            .find(|(_, it)| may_copy && it.partial.contains(path));
+        let is_copy = source.is_some();
+        let machine = source.or(begun).map_or(&at.machine, |(id, _)| id).clone();
+        let Some(stored) = machines.get_mut(&machine).filter(|it| !it.is_reserved) else {
+            return DeliveryTurn::Wait;
+        };
+        stored.is_reserved = true;
+        let reservation = Reservation {
+            sources: self,
+            machine,
+            destination: stored.destination.clone(),
+        };
+        if is_copy {
+            return DeliveryTurn::CopyFrom(reservation);
+        }
+        stored.partial.insert(path.to_owned());
+        DeliveryTurn::UploadTo(reservation)
+    }
+}

@@ -1,0 +1,145 @@
+//! Uploads a file to a machine. An upload is verified by checksum, resumes, and fails only if it makes no progress.
+//!
+//! Each chunk is a job of a few seconds, so other jobs and tunnels on the same connection never wait long. The machine
+//! keeps the partial file, so this process keeps no state.
+
+use crate::MachineAdapter;
+use crate::job::{JobRunner, MachineJob};
+use crate::local_file::LocalFile;
+use crate::machine::RemoteMachine;
+use crate::scripts::RECEIVE;
+use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::resource::ResourceId;
+use std::net::Ipv4Addr;
+use std::path::Path;
+use std::time::Duration;
+use tempfile::NamedTempFile;
+use tokio::time::{Instant, sleep};
+
+/// After this time, a call reports its progress to the engine, which repeats the call with a new deadline.
+pub(crate) const REPORT_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Chunk sizes are powers of two in this range.
+const BLOCK: u64 = 16 << 10;
+const FIRST_CHUNK: u64 = 512 << 10;
+const MAX_CHUNK: u64 = 32 << 20;
+
+/// An upload fails after so many failed jobs without progress.
+const ATTEMPTS: u32 = 3;
+
+/// The response of a call whose transfer has advanced, and is not complete.
+pub(crate) fn unfinished(detail: String) -> ApiError {
+    ApiError {
+        made_progress: true,
+        ..ApiError::new(ErrorClass::Busy, detail)
+    }
+}
+
+impl<R: JobRunner> RemoteMachine<'_, R> {
+    /// Stores a file at an absolute path. After `until`, it ends with [`unfinished`] as soon as it has made progress.
+    pub(crate) async fn upload(
+        &self,
+        title: &'static str,
+        file: &LocalFile,
+        to: &str,
+        until: Option<Instant>,
+    ) -> Result<(), ApiError> {
+        let job = MachineJob::changing(title, &[RECEIVE], file.job_limit())
+            .with("Q_TO", to.to_owned())
+            .with("Q_SIZE", file.size.to_string())
+            .with("Q_SUM", file.digest.clone())
+            .with("Q_BLOCK", BLOCK.to_string());
+        // Without an offset, the next job only asks for it.
+        let (mut offset, mut reached, mut length, mut failures) = (None, None, FIRST_CHUNK, 0);
+        loop {
+            let (begun, sent) = (Instant::now(), offset.take());
+            let error = match self.send_chunk(&job, file, sent, length).await {
+                Ok(None) => return Ok(()),
+                Ok(next) => {
+                    offset = next;
+                    let message =
+                        format!("{}: {title}: the machine has stored no data", self.machine);
+                    (sent.is_some() && next <= sent)
+                        .then(|| ApiError::new(ErrorClass::Retryable, message))
+                }
+                Err(error) => Some(error),
+            };
+            if let Some(error) = error {
+                failures += 1;
+                let may_pass = matches!(error.class, ErrorClass::Retryable | ErrorClass::Unknown);
+                if failures == ATTEMPTS || !may_pass {
+                    return Err(error);
+                }
+                length = (length / 8).max(BLOCK);
+                sleep(Duration::from_secs(failures.into())).await;
+            } else if sent.is_some() {
+                length = next_length(length, begun.elapsed());
+            }
+            let advanced = offset.filter(|_| reached.is_some() && offset > reached);
+            reached = reached.max(offset);
+            let Some(stored) = advanced else { continue };
+            failures = 0;
+            if until.is_some_and(|until| Instant::now() >= until) {
+                let [stored, size] = [stored, file.size].map(|bytes| bytes as f64 / 1e6);
+                return Err(unfinished(format!("{title}: {stored:.1} of {size:.1} MB")));
+            }
+        }
+    }
+
+    /// Returns the offset of the next chunk, or None if the file is complete.
+    async fn send_chunk(
+        &self,
+        job: &MachineJob<'_>,
+        file: &LocalFile,
+        offset: Option<u64>,
+        length: u64,
+    ) -> Result<Option<u64>, ApiError> {
+        let chunk = match offset {
+            Some(offset) => Some(file.chunk(offset, length).await?),
+            None => None,
+        };
+        let job = MachineJob {
+            input: chunk.as_ref().map(NamedTempFile::path),
+            ..job.clone()
+        };
+        let job = job.with(
+            "Q_OFFSET",
+            offset.map(|it| it.to_string()).unwrap_or_default(),
+        );
+        let output = self.run(job).await?;
+        Ok(output
+            .value("wants offset")
+            .map(|it| it.parse().unwrap_or(0)))
+    }
+}
+
+fn next_length(length: u64, took: Duration) -> u64 {
+    match took.as_secs() {
+        0..3 => (length * 2).min(MAX_CHUNK),
+        3..8 => length,
+        8.. => (length / 2).max(BLOCK),
+    }
+}
+
+impl<R: JobRunner> MachineAdapter<R> {
+    /// Stores a local file at an absolute path on a machine, where only root can read it. There is no time limit.
+    ///
+    /// # Errors
+    /// As [`Self::call`]. A repetition continues where the upload has stopped.
+    pub async fn upload(
+        &self,
+        machine: &ResourceId,
+        addresses: &[(ResourceId, Ipv4Addr)],
+        file: &Path,
+        to: &str,
+    ) -> Result<(), ApiError> {
+        let (at, file) = (
+            self.machine(machine, addresses)?,
+            LocalFile::open(file).await?,
+        );
+        at.upload("upload a file", &file, to, None).await
+    }
+}
+
+#[cfg(test)]
+mod tests;
