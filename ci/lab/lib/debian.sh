@@ -9,3 +9,7 @@ mirror() {
   [ "${#files[@]}" = 0 ] || awk '/^URIs:/ { print $2; exit }
     /^deb / { for (i = 2; i <= NF; i++) if ($i ~ /:\//) { print $i; exit } }' "${files[@]}"
 }
+
+# The code name of the host's release.
+# shellcheck source=/dev/null
+host_release() (. /etc/os-release && echo "${VERSION_CODENAME:?a release with a name}")
