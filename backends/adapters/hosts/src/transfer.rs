@@ -51,6 +51,7 @@ impl<R: JobRunner> RemoteMachine<'_, R> {
             .with("Q_BLOCK", BLOCK.to_string());
         // Without an offset, the next job only asks for it.
         let (mut offset, mut reached, mut length, mut failures) = (None, None, FIRST_CHUNK, 0);
+        let mut has_advanced = false;
         loop {
             let (begun, sent) = (Instant::now(), offset.take());
             let error = match self.send_chunk(&job, file, sent, length).await {
@@ -68,7 +69,11 @@ impl<R: JobRunner> RemoteMachine<'_, R> {
                 failures += 1;
                 let may_pass = matches!(error.class, ErrorClass::Retryable | ErrorClass::Unknown);
                 if failures == ATTEMPTS || !may_pass {
-                    return Err(error);
+                    let made_progress = has_advanced && may_pass;
+                    return Err(ApiError {
+                        made_progress,
+                        ..error
+                    });
                 }
                 length = (length / 8).max(BLOCK);
                 sleep(Duration::from_secs(failures.into())).await;
@@ -78,7 +83,7 @@ impl<R: JobRunner> RemoteMachine<'_, R> {
             let advanced = offset.filter(|_| reached.is_some() && offset > reached);
             reached = reached.max(offset);
             let Some(stored) = advanced else { continue };
-            failures = 0;
+            (failures, has_advanced) = (0, true);
             if until.is_some_and(|until| Instant::now() >= until) {
                 let [stored, size] = [stored, file.size].map(|bytes| bytes as f64 / 1e6);
                 return Err(unfinished(format!("{title}: {stored:.1} of {size:.1} MB")));

@@ -32,6 +32,10 @@ impl RestoreContext {
                 Ok(()) => return Ok(()),
                 Err(fault) => fault,
             };
+            // An upload of several hours may survive any number of interruptions.
+            if fault.made_progress {
+                left = RETRIES_MAX;
+            }
             if left == 0 || !is_retryable(&fault) {
                 return Err(RestoreError::Step(step.clone(), fault));
             }
