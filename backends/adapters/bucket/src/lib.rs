@@ -25,7 +25,8 @@ pub enum ObjectError {
     Refused(String),
 }
 
-/// An object store. Every request is one try: the caller decides about repetitions.
+/// An object store. Every request is one try: the caller decides about repetitions. Only a download that has
+/// begun resumes by itself. A request that makes no progress fails.
 ///
 /// A read has to show every write that was answered before the read began, as S3 does.
 #[async_trait]

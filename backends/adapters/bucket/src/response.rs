@@ -58,7 +58,12 @@ impl KeyPage {
 
 /// The code of a refusal, such as `NoSuchKey`.
 pub(crate) fn code(body: &str) -> Option<String> {
-    first(&texts(body), "Code").map(str::to_owned)
+    element(body, "Code")
+}
+
+/// The text of the first element with this name.
+pub(crate) fn element(body: &str, name: &str) -> Option<String> {
+    first(&texts(body), name).map(str::to_owned)
 }
 
 /// The error for a status that is not a success.
@@ -69,6 +74,12 @@ pub(crate) fn refusal(what: &str, status: u16, body: &str) -> ObjectError {
         if let Some(said) = first(&texts, part) {
             text.push_str(&format!(": {said}"));
         }
+    }
+    // S3 reports a damaged or stalled upload with status 400, and a failure to join its parts with 200.
+    if let Some("BadDigest" | "RequestTimeout" | "InternalError" | "SlowDown") =
+        first(&texts, "Code")
+    {
+        return ObjectError::Unanswered(text);
     }
     // 409: another request for the same object was under way. 501: the store lacks a feature.
     match status {

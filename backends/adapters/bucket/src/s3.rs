@@ -1,21 +1,31 @@
 //! A bucket that speaks S3's protocol.
 //!
 //! Reading order: this file (what can be done with objects), `request` (one signed request and its
-//! answer), `connect` (where the bucket is, and whose credentials are used).
+//! answer), `upload` and `download` (transfers that resume),
+//! `connect` (where the bucket is, and whose credentials are used).
 
+mod body;
 mod connect;
+mod download;
 mod request;
+mod retry;
+mod upload;
 
-use crate::response::{KeyPage, code, refusal};
+use crate::response::{KeyPage, refusal};
 use crate::{ObjectError, ObjectStore};
 use async_trait::async_trait;
+use body::UploadBody;
+use download::ObjectDownload;
 use quorate_vendor_http::aws::AwsSignature;
-use request::{S3Request, next_part, text, too_long};
-use reqwest::{Body, Client, Method, Response, StatusCode, Url};
+use request::{S3Request, error_of, text, too_long};
+use reqwest::header::IF_NONE_MATCH;
+use reqwest::{Client, Method, StatusCode, Url};
+use retry::with_retries;
 use std::fmt;
 use std::path::Path;
 use tokio::fs::File;
 use tokio::io::AsyncWriteExt as _;
+use upload::{BucketUpload, PART_BYTES};
 
 /// Stops a list that never ends.
 const PAGES_MAX: usize = 10_000;
@@ -45,11 +55,13 @@ impl S3Bucket {
     /// # Errors
     /// If the file cannot be read, or as for every request.
     pub async fn put_file(&self, key: &str, path: &Path) -> Result<(), ObjectError> {
-        let unreadable = |error| ObjectError::Refused(format!("{}: {error}", path.display()));
-        let file = File::open(path).await.map_err(unreadable)?;
-        let length = file.metadata().await.map_err(unreadable)?.len();
-        self.write(key, false, file.into(), length).await?;
-        Ok(())
+        let upload = BucketUpload {
+            bucket: self,
+            key,
+            path,
+            part_bytes: PART_BYTES,
+        };
+        Box::pin(upload.run()).await
     }
 
     /// Downloads an object into a new file. Returns false if there is none.
@@ -58,56 +70,29 @@ impl S3Bucket {
     /// If the file cannot be written, or as for every request. Then a part of it may be there.
     pub async fn get_file(&self, key: &str, path: &Path) -> Result<bool, ObjectError> {
         let unwritable = |error| ObjectError::Refused(format!("{}: {error}", path.display()));
-        let Some(mut response) = self.read(key).await? else {
+        let start = || ObjectDownload::start(self, key, FILE_BYTES_MAX);
+        let Some(mut download) = with_retries(start).await? else {
             return Ok(false);
         };
         let mut file = File::create_new(path).await.map_err(unwritable)?;
-        let mut bytes = 0;
-        while let Some(part) = next_part(key, &mut response).await? {
-            bytes += part.len() as u64;
-            if bytes > FILE_BYTES_MAX {
-                return Err(too_long(key, FILE_BYTES_MAX));
-            }
+        while let Some(part) = download.next_chunk().await? {
             file.write_all(&part).await.map_err(unwritable)?;
         }
         file.sync_all().await.map_err(unwritable)?;
         Ok(true)
     }
 
-    async fn read(&self, key: &str) -> Result<Option<Response>, ObjectError> {
-        let response = self.send(S3Request::new(Method::GET, key)).await?;
-        match response.status() {
-            StatusCode::OK => Ok(Some(response)),
-            status => {
-                let body = text(key, response).await.unwrap_or_default();
-                let absent = status == StatusCode::NOT_FOUND;
-                // The bucket itself may be missing.
-                match absent && code(&body).as_deref() != Some("NoSuchBucket") {
-                    true => Ok(None),
-                    false => Err(refusal(key, status.as_u16(), &body)),
-                }
-            }
-        }
-    }
-
     /// Returns false if the object exists, and was to be created.
-    async fn write(
-        &self,
-        key: &str,
-        creates: bool,
-        body: Body,
-        length: u64,
-    ) -> Result<bool, ObjectError> {
-        let response = self
-            .send(S3Request::put(key, creates, body, length))
-            .await?;
+    async fn write(&self, key: &str, creates: bool, bytes: &[u8]) -> Result<bool, ObjectError> {
+        let mut request = S3Request::new(Method::PUT, key).body(UploadBody::of_bytes(bytes));
+        if creates {
+            request = request.header(IF_NONE_MATCH, "*");
+        }
+        let response = self.send(request).await?;
         match response.status() {
             StatusCode::OK => Ok(true),
             StatusCode::PRECONDITION_FAILED if creates => Ok(false),
-            status => {
-                let body = text(key, response).await.unwrap_or_default();
-                Err(refusal(key, status.as_u16(), &body))
-            }
+            _ => Err(error_of(key, response).await),
         }
     }
 }
@@ -115,20 +100,22 @@ impl S3Bucket {
 #[async_trait]
 impl ObjectStore for S3Bucket {
     async fn create(&self, key: &str, bytes: &[u8]) -> Result<bool, ObjectError> {
-        let length = bytes.len() as u64;
-        self.write(key, true, bytes.to_vec().into(), length).await
+        self.write(key, true, bytes).await
     }
 
     async fn put(&self, key: &str, bytes: &[u8]) -> Result<(), ObjectError> {
-        let (body, length) = (bytes.to_vec().into(), bytes.len() as u64);
-        self.write(key, false, body, length).await.map(drop)
+        self.write(key, false, bytes).await.map(drop)
     }
 
     async fn get(&self, key: &str) -> Result<Option<Vec<u8>>, ObjectError> {
-        match self.read(key).await? {
-            Some(response) => Ok(Some(request::body(key, response, MEMORY_BYTES_MAX).await?)),
-            None => Ok(None),
+        let Some(mut download) = ObjectDownload::start(self, key, MEMORY_BYTES_MAX).await? else {
+            return Ok(None);
+        };
+        let mut object = Vec::new();
+        while let Some(chunk) = download.next_chunk().await? {
+            object.extend(chunk);
         }
+        Ok(Some(object))
     }
 
     async fn list(&self, prefix: &str) -> Result<Vec<String>, ObjectError> {
@@ -168,8 +155,7 @@ impl ObjectStore for S3Bucket {
         if status.is_success() || status == StatusCode::NOT_FOUND {
             return Ok(());
         }
-        let body = text(key, response).await.unwrap_or_default();
-        Err(refusal(key, status.as_u16(), &body))
+        Err(error_of(key, response).await)
     }
 }
 

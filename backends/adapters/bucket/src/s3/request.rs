@@ -3,20 +3,21 @@
 //! The signature is part of the URL, so no log and no error may have one.
 
 use super::S3Bucket;
+use super::body::UploadBody;
 use super::connect::no_credentials;
 use crate::ObjectError;
-use crate::response::unanswered;
+use crate::response::{refusal, unanswered};
 use jiff::Timestamp;
 use quorate_vendor_http::aws::encode_path;
-use reqwest::header::{CONTENT_LENGTH, HeaderMap, HeaderValue, IF_NONE_MATCH};
-use reqwest::{Body, Method, Response};
+use reqwest::header::{CONTENT_LENGTH, HeaderMap, HeaderName, HeaderValue};
+use reqwest::{Method, Response};
+use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::Notify;
 use tokio::time::timeout;
 
-/// The limit for a request, besides what its bytes need at [`SLOWEST`], and for each part of an answer.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
-/// Bytes a second of the slowest connection that is enough.
-const SLOWEST: u64 = 100_000;
+/// A request fails if it neither sends nor receives anything for this long.
+const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a signature is valid. It is checked when a request begins.
 const SIGNATURE_LIFETIME: Duration = Duration::from_secs(900);
 /// A page of a list has 1,000 keys, in less than 2 MB.
@@ -28,8 +29,8 @@ pub(super) struct S3Request<'a> {
     /// None for the bucket itself.
     key: Option<&'a str>,
     query: &'a [(&'a str, &'a str)],
-    creates: bool,
-    body: Option<(Body, u64)>,
+    headers: HeaderMap,
+    body: Option<UploadBody>,
 }
 
 impl<'a> S3Request<'a> {
@@ -38,18 +39,25 @@ impl<'a> S3Request<'a> {
             method,
             key: Some(key),
             query: &[],
-            creates: false,
+            headers: HeaderMap::new(),
             body: None,
         }
     }
 
-    /// With `creates` only if there is no object with this key.
-    pub(super) fn put(key: &'a str, creates: bool, body: Body, length: u64) -> Self {
-        Self {
-            creates,
-            body: Some((body, length)),
-            ..Self::new(Method::PUT, key)
-        }
+    pub(super) fn query(self, query: &'a [(&'a str, &'a str)]) -> Self {
+        Self { query, ..self }
+    }
+
+    /// Adds a header, which the signature covers.
+    pub(super) fn header(mut self, name: HeaderName, value: &str) -> Self {
+        let value = HeaderValue::from_str(value).expect("the value is printable ASCII");
+        self.headers.insert(name, value);
+        self
+    }
+
+    pub(super) fn body(mut self, body: UploadBody) -> Self {
+        self.body = Some(body);
+        self
     }
 
     /// Asks for a page of the bucket's list.
@@ -58,7 +66,7 @@ impl<'a> S3Request<'a> {
             method: Method::GET,
             key: None,
             query,
-            creates: false,
+            headers: HeaderMap::new(),
             body: None,
         }
     }
@@ -73,7 +81,7 @@ pub(super) async fn next_part(
     what: &str,
     answer: &mut Response,
 ) -> Result<Option<Vec<u8>>, ObjectError> {
-    let part = timeout(REQUEST_TIMEOUT, answer.chunk()).await;
+    let part = timeout(STALL_TIMEOUT, answer.chunk()).await;
     let part = part.map_err(|_| late(what))?;
     let part = part.map_err(|error| unanswered(what, error))?;
     Ok(part.map(|bytes| bytes.to_vec()))
@@ -88,11 +96,7 @@ pub(super) fn too_long(what: &str, most: u64) -> ObjectError {
 }
 
 /// The whole body of an answer, if it has at most so many bytes.
-pub(super) async fn body(
-    what: &str,
-    mut answer: Response,
-    most: u64,
-) -> Result<Vec<u8>, ObjectError> {
+async fn body(what: &str, mut answer: Response, most: u64) -> Result<Vec<u8>, ObjectError> {
     let mut all = Vec::new();
     while let Some(part) = next_part(what, &mut answer).await? {
         if (all.len() + part.len()) as u64 > most {
@@ -109,13 +113,28 @@ pub(super) async fn text(what: &str, answer: Response) -> Result<String, ObjectE
     Ok(String::from_utf8_lossy(&body).into_owned())
 }
 
+/// The error that an unsuccessful response reports.
+pub(super) async fn error_of(what: &str, response: Response) -> ObjectError {
+    let status = response.status().as_u16();
+    refusal(
+        what,
+        status,
+        &text(what, response).await.unwrap_or_default(),
+    )
+}
+
+/// Returns when there has been no progress for [`STALL_TIMEOUT`].
+pub(super) async fn stalled(progress: &Notify) {
+    while timeout(STALL_TIMEOUT, progress.notified()).await.is_ok() {}
+}
+
 impl S3Bucket {
     pub(super) async fn send(&self, request: S3Request<'_>) -> Result<Response, ObjectError> {
         let S3Request {
             method,
             key,
             query,
-            creates,
+            headers,
             body,
         } = request;
         let url = match key {
@@ -126,23 +145,23 @@ impl S3Bucket {
         };
         let mut url = url.expect("keys are made of letters, digits and a few signs");
         url.query_pairs_mut().clear().extend_pairs(query);
-        let mut headers = HeaderMap::new();
-        if creates {
-            headers.insert(IF_NONE_MATCH, HeaderValue::from_static("*"));
-        }
         let url = self
             .signer
             .presign(&method, url, &headers, Timestamp::now(), SIGNATURE_LIFETIME)
             .map_err(no_credentials)?;
-        let length = body.as_ref().map_or(0, |(_, length)| *length);
+        let mut progress = Arc::default();
         let mut sending = self.client.request(method.clone(), url).headers(headers);
-        if let Some((body, length)) = body {
-            sending = sending.header(CONTENT_LENGTH, length).body(body);
+        if let Some(body) = body {
+            sending = sending
+                .header(CONTENT_LENGTH, body.length)
+                .body(body.content);
+            progress = body.progress;
         }
         let what = format!("{method} {}", key.unwrap_or("(the list of objects)"));
-        let limit = REQUEST_TIMEOUT + Duration::from_secs(length / SLOWEST);
-        let answer = timeout(limit, sending.send()).await;
-        let answer = answer.map_err(|_| late(&what))?;
+        let answer = tokio::select! {
+            answer = sending.send() => answer,
+            () = stalled(&progress) => return Err(late(&what)),
+        };
         let answer = answer.map_err(|error| unanswered(&what, error))?;
         tracing::debug!(
             request = what,

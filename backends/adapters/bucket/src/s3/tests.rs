@@ -1,5 +1,7 @@
 //! Requests against a small server on loopback that answers as S3 does.
 
+mod transfers;
+
 use super::*;
 use crate::BucketUrl;
 use axum::Router;
@@ -38,6 +40,7 @@ async fn answer(
     let creates = headers.contains_key("if-none-match");
     let signed = match creates {
         true => "X-Amz-SignedHeaders=host%3Bif-none-match",
+        false if headers.contains_key("content-md5") => "X-Amz-SignedHeaders=content-md5%3Bhost",
         false => "X-Amz-SignedHeaders=host&",
     };
     if !query.contains("X-Amz-Signature=") || !query.contains(signed) {
