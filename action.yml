@@ -58,7 +58,9 @@ runs:
         mkdir -p "$home"
         if gh release download "v$version" --repo "$(named repository)" --dir "$home" --clobber \
           --pattern "$archive" --pattern SHA256SUMS; then
-          (cd "$home" && sha256sum --check --ignore-missing SHA256SUMS)
+          checksum=(sha256sum)
+          [ "$(uname -s)" != Darwin ] || checksum=(shasum --algorithm 256)
+          (cd "$home" && "${checksum[@]}" --check --ignore-missing SHA256SUMS)
           tar -xzf "$home/$archive" -C "$home" --strip-components 1
         else
           cargo install --locked --path "$GITHUB_ACTION_PATH/cli" --root "$home"

@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2034 # the scripts beside it use the variables
 # What all packages have in common. Sourced by the scripts beside it, which are called with a program and the
-# directory to write the package to. Equal programs give equal packages.
+# directory to write the package to. Equal programs give equal packages. What `packaging/archive` uses also has to work
+# on macOS, with bash 3.2 and BSD tools.
 #
 # EMULATOR  runs a program of another architecture, such as `qemu-aarch64`
 # LEVEL     of compression, 1 to 9
@@ -15,11 +16,26 @@ version=$(named version) repository=$(named repository)
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || echo 0)}
 export SOURCE_DATE_EPOCH
 
-# The field e_machine of its ELF header.
-case $(od --address-radix=n --format=u2 --skip-bytes=18 --read-bytes=2 "$program") in
-  *" 62") machine=x86_64 debian=amd64 ;;
-  *" 183") machine=aarch64 debian=arm64 ;;
-  *) echo "$program: no program for x86-64 or ARM" >&2; exit 1 ;;
+fail() {
+  echo "error: $*" >&2
+  exit 1
+}
+
+# platform_of FILE: prints the system and the architecture in its ELF or Mach-O header, as `uname` names them.
+platform_of() {
+  case $(od -An -v -tx1 -N20 "$1" | tr -d ' \n') in
+    7f454c46*3e00) echo linux-x86_64 ;;
+    7f454c46*b700) echo linux-aarch64 ;;
+    cffaedfe0c000001*) echo darwin-arm64 ;;
+  esac
+}
+
+platform=$(platform_of "$program")
+case $platform in
+  linux-x86_64) machine=x86_64 debian=amd64 ;;
+  linux-aarch64) machine=aarch64 debian=arm64 ;;
+  darwin-arm64) [ "${0##*/}" = archive ] || fail "$program is for macOS, but this package is for Linux. Use packaging/archive." ;;
+  *) fail "$program is not a program for Linux on x86-64 or ARM, or for macOS on Apple silicon." ;;
 esac
 
 # Without shared libraries it runs on every Linux.
@@ -34,7 +50,7 @@ tree() {
   mkdir -p "$1/bin" "$share"/{bash-completion/completions,zsh/site-functions} \
     "$share"/{fish/vendor_completions.d,doc/quorate}
   install -m 755 "$program" "$1/bin/quorate"
-  ln --symbolic quorate "$1/bin/kubectl-quorate"
+  ln -s quorate "$1/bin/kubectl-quorate"
   command ${EMULATOR:-} "$program" man "$share/man/man1"
   command ${EMULATOR:-} "$program" completions bash >"$share/bash-completion/completions/quorate"
   command ${EMULATOR:-} "$program" completions zsh >"$share/zsh/site-functions/_quorate"
@@ -44,6 +60,9 @@ tree() {
 
 # archive ARGUMENT...: a compressed archive at the standard output.
 archive() {
-  tar --create --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" "$@" \
-    | gzip --no-name "-${LEVEL:-9}"
+  local tar
+  tar=$(command -v gtar || echo tar)
+  [[ $("$tar" --version) = *GNU* ]] || fail "a reproducible archive needs GNU tar. On macOS, run 'brew install gnu-tar'."
+  "$tar" --create --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" "$@" \
+    | gzip -n "-${LEVEL:-9}"
 }
