@@ -65,6 +65,7 @@ pub struct AwsApi {
 }
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
+    offline_problems: |_, wanted| crate::cloud::offline_problems::<AwsApi>(wanted),
     open: |instance, endpoint| Ok(Arc::new(AwsAdapter::new(instance, endpoint)?)),
     credentials,
     endpoint: &["AWS_ENDPOINT_URL_EC2", "AWS_ENDPOINT_URL"],

@@ -63,6 +63,7 @@ pub struct AzureApi {
 }
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
+    offline_problems: |_, wanted| crate::cloud::offline_problems::<AzureApi>(wanted),
     open: |instance, endpoint| Ok(Arc::new(AzureAdapter::new(instance, endpoint)?)),
     credentials,
     endpoint: &["AZURE_RESOURCE_MANAGER_ENDPOINT"],
@@ -224,6 +225,10 @@ impl VendorApi for AzureApi {
         Ok(all
             .filter_map(|(role, rules)| Some((role?, rules)))
             .collect())
+    }
+
+    fn supports_image(image: &str) -> bool {
+        images::image_reference(image).is_ok()
     }
 
     async fn images(

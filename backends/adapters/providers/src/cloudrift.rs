@@ -47,6 +47,7 @@ pub struct CloudRiftApi {
 }
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
+    offline_problems: |_, wanted| crate::cloud::offline_problems::<CloudRiftApi>(wanted),
     open: |instance, endpoint| Ok(Arc::new(CloudRiftAdapter::new(instance, endpoint)?)),
     credentials: |named, user| Ok(named.or_else(|| login::from_environment(user))),
     endpoint: &["CLOUDRIFT_API_URL"],

@@ -59,6 +59,7 @@ pub type DigitalOceanAdapter = CloudAdapter<DigitalOceanApi>;
 pub struct DigitalOceanApi;
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
+    offline_problems: |_, wanted| crate::cloud::offline_problems::<DigitalOceanApi>(wanted),
     open: |instance, endpoint| Ok(Arc::new(DigitalOceanAdapter::new(instance, endpoint)?)),
     credentials: |named, user| Ok(token(named, user)),
     endpoint: &["DIGITALOCEAN_API_URL"],

@@ -39,6 +39,7 @@ pub type ExoscaleAdapter = CloudAdapter<ExoscaleApi>;
 type Cloud = ExoscaleAdapter;
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
+    offline_problems: |_, wanted| crate::cloud::offline_problems::<ExoscaleApi>(wanted),
     open: |instance, endpoint| Ok(Arc::new(ExoscaleAdapter::new(instance, endpoint)?)),
     credentials,
     endpoint: &["EXOSCALE_API_ENDPOINT"],

@@ -67,6 +67,7 @@ pub struct GoogleApi {
 }
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
+    offline_problems: |_, wanted| crate::cloud::offline_problems::<GoogleApi>(wanted),
     open: |instance, endpoint| Ok(Arc::new(GoogleAdapter::new(instance, endpoint)?)),
     credentials,
     endpoint: &["CLOUDSDK_API_ENDPOINT_OVERRIDES_COMPUTE"],
@@ -271,6 +272,10 @@ impl VendorApi for GoogleApi {
 
     fn rules(firewall: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
         firewall_rules::rules(firewall)
+    }
+
+    fn supports_image(image: &str) -> bool {
+        images::is_supported(image)
     }
 
     async fn images(

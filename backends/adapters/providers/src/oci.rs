@@ -58,6 +58,7 @@ struct OciMemory {
 }
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
+    offline_problems: |_, wanted| crate::cloud::offline_problems::<OciApi>(wanted),
     open: |instance, endpoint| Ok(Arc::new(OciAdapter::new(instance, endpoint)?)),
     credentials,
     endpoint: &["OCI_ENDPOINT"],

@@ -66,6 +66,7 @@ pub struct OpenStackApi {
 }
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
+    offline_problems: |_, wanted| crate::cloud::offline_problems::<OpenStackApi>(wanted),
     open: |instance, endpoint| Ok(Arc::new(OpenStackAdapter::new(instance, endpoint)?)),
     credentials: account::credentials,
     // OS_AUTH_URL belongs to the account: another one of a clouds.yaml would get its password.

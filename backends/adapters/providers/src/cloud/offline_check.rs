@@ -35,7 +35,7 @@ pub(crate) fn offline_problems<V: VendorApi>(wanted: &[Arc<Resource>]) -> Vec<Pr
     };
     let account = AccountInventory::<V> {
         regions: regions.into_iter().cloned().collect(),
-        types: types.into_iter().map(offer).collect(),
+        types: Some(types.into_iter().map(offer).collect()),
         names: BTreeMap::new(),
         networks: BTreeMap::new(),
         machines: BTreeMap::new(),

@@ -289,6 +289,12 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
         None
     }
 
+    /// Whether an image can be usable, as far as its name shows. [`Self::images`] finds no other images.
+    #[must_use]
+    fn supports_image(_image: &str) -> bool {
+        true
+    }
+
     /// The body of a request that creates an ssh key, for vendors with [`Self::KEYS`].
     fn key_body(_name: &str, _public_key: &str, _label_map: &LabelMap) -> Value {
         Value::Null
