@@ -4,6 +4,7 @@ mod trials;
 
 use crate::args::{ChaosArgs, SHRUNK_FOLDER};
 use crate::campaign::{bar, jobs};
+use crate::new_files::write_new;
 use crate::scenario_world::RunnableScenario;
 use crate::terminal;
 use indicatif::ProgressBar;
@@ -80,16 +81,19 @@ pub(crate) fn write_files(args: &ChaosArgs, campaign: &mut ChaosCampaign) {
         .iter_mut()
         .flat_map(|suite| &mut suite.shrunk)
     {
-        let written = fs::create_dir_all(folder).and_then(|()| {
-            let mut files = failure.files.iter();
-            files.try_for_each(|file| fs::write(folder.join(&file.name), &file.text))
-        });
-        match written {
+        // A name contains a hash of the content, so a file with other content has been edited.
+        let files = failure
+            .files
+            .iter()
+            .map(|it| (folder.join(&it.name), &it.text));
+        let new =
+            files.filter(|(path, text)| !fs::read(path).is_ok_and(|it| it == text.as_bytes()));
+        match write_new(&Vec::from_iter(new)) {
             Ok(()) => failure.folder = Some(folder.to_string_lossy().into_owned()),
             Err(error) => {
                 let folder = folder.display();
                 let text = format!("{folder}: cannot write the shrunk scenario: {error}");
-                return terminal::error(&text);
+                terminal::error(&text);
             }
         }
     }

@@ -4,7 +4,7 @@
 //! `quorate destroy` or `quorate chaos --kubeconfig FILE`.
 
 use super::CommandLine;
-use clap::{Command, CommandFactory as _, Parser as _};
+use clap::{ArgMatches, Command, CommandFactory as _};
 use std::ffi::OsString;
 use std::path::Path;
 
@@ -22,7 +22,7 @@ pub(super) fn applies_to(command: &Command) -> bool {
 }
 
 /// Parses an incomplete command line with the default manifest. None if something else is missing.
-pub(crate) fn with_default_manifest(words: &[OsString]) -> Option<CommandLine> {
+pub(crate) fn with_default_manifest(words: &[OsString]) -> Option<ArgMatches> {
     let program = CommandLine::command();
     let (mut command, mut end) = (&program, 0);
     for (at, pair) in words.windows(2).enumerate() {
@@ -45,13 +45,14 @@ pub(crate) fn with_default_manifest(words: &[OsString]) -> Option<CommandLine> {
     }
     let mut words = words.to_vec();
     words.insert(end, DEFAULT_MANIFEST.into());
-    CommandLine::try_parse_from(words).ok()
+    program.try_get_matches_from(words).ok()
 }
 
 #[cfg(all(test, feature = "live", feature = "reports"))]
 mod tests {
     use super::*;
     use clap::error::ErrorKind;
+    use clap::{FromArgMatches as _, Parser as _};
 
     fn words(line: &str) -> Vec<OsString> {
         let line = format!("quorate {line}");
@@ -78,6 +79,7 @@ mod tests {
             assert_eq!(error.kind(), ErrorKind::MissingRequiredArgument, "{line}");
             let named = CommandLine::try_parse_from(words(&line.replace("FILE", DEFAULT_MANIFEST)));
             let completed = with_default_manifest(&short).expect(line);
+            let completed = CommandLine::from_arg_matches(&completed).unwrap();
             assert_eq!(format!("{completed:?}"), format!("{:?}", named.unwrap()));
         }
     }

@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 /// Why the files of an add-on cannot be used.
 #[derive(Debug, thiserror::Error)]
-enum AddonFilesError {
+pub(super) enum AddonFilesError {
     #[error(transparent)]
     Files(#[from] ObjectFilesError),
     #[error("{0}: {1}")]
@@ -178,7 +178,7 @@ fn files_of(addon: &Addon, folder: &Path) -> Result<AddonFiles, AddonFilesError>
 }
 
 /// The sorted paths of the files in a chart. Hidden directories at its top, such as `.git`, are not part of it.
-fn chart_files(chart: &Path) -> Result<Vec<PathBuf>, AddonFilesError> {
+pub(super) fn chart_files(chart: &Path) -> Result<Vec<PathBuf>, AddonFilesError> {
     if !chart.join("Chart.yaml").exists() {
         return Err(AddonFilesError::NoChart(chart.to_owned()));
     }

@@ -96,7 +96,7 @@ pub(super) fn scenario_of(
 }
 
 /// Every manifest that a scenario refers to, with the place of the reference.
-fn references(scenario: &Scenario) -> Vec<(Place, String)> {
+pub(super) fn references(scenario: &Scenario) -> Vec<(Place, String)> {
     let root = Place::root();
     let mut all = vec![(root.field("manifest"), scenario.manifest.clone())];
     for (number, phase) in scenario.phases.iter().enumerate() {
