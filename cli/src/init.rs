@@ -5,6 +5,7 @@ mod design;
 mod next_steps;
 mod places;
 mod questions;
+mod quotas;
 #[cfg(feature = "reports")]
 mod sized;
 mod starter;

@@ -296,6 +296,11 @@ fn starter_is_rehearsed_at_exoscale_oci_verda_and_cloudrift() {
 }
 
 #[test]
+fn default_types_and_regions_are_rehearsed_at_aws_azure_and_google_cloud() {
+    rehearse(&["aws", "azure", "gcp"], &[]);
+}
+
+#[test]
 fn starter_is_rehearsed_at_simulated_clouds() {
     let regions = [
         "--region",

@@ -2,9 +2,10 @@
 
 use super::answers::each_once;
 use super::places::StarterPlace;
+use super::quotas::{self, MachineGroup};
 use crate::args::StarterSize;
 use crate::exit::Exit;
-use quorate_manifest::manifest::ProviderKind;
+use quorate_manifest::manifest::{ProviderKind, Role};
 use quorate_manifest::quorum::quorum;
 use quorate_manifest::units::Money;
 use quorate_pages::terminal::wrapped;
@@ -75,11 +76,50 @@ impl StarterCluster {
         self.control_planes - self.control_hosts
     }
 
-    /// The places that get some of so many nodes, and how many. The first ones get the rest.
-    pub(super) fn shares(&self, nodes: u32) -> impl Iterator<Item = (&StarterPlace, u32)> {
-        let places = self.places.len() as u32;
-        let counts = (0..places).map(move |at| nodes / places + u32::from(at < nodes % places));
-        self.places.iter().zip(counts).filter(|it| it.1 > 0)
+    /// The machines with this role in each place that gets any. The first places get the remainder.
+    pub(super) fn shares(&self, role: Role) -> Vec<MachineGroup<'_>> {
+        let in_order = Vec::from_iter(&self.places);
+        let (places, size, nodes) = match role {
+            Role::ControlPlane => (in_order, self.size, self.created_control_planes()),
+            Role::Worker => (in_order, self.size, self.workers),
+            Role::LoadBalancer => (
+                self.load_balancer_places(),
+                StarterSize::Small,
+                self.load_balancers,
+            ),
+        };
+        let all = places.len() as u32;
+        let counts = (0..all).map(|at| nodes / all + u32::from(at < nodes % all));
+        let groups = places.into_iter().zip(counts).filter(|it| it.1 > 0);
+        groups.map(|(place, count)| (place, size, count)).collect()
+    }
+
+    /// The order in which places get load balancers: providers at which a new account has room come first.
+    fn load_balancer_places(&self) -> Vec<&StarterPlace> {
+        let mut places = Vec::from_iter(&self.places);
+        // A sized cluster is ordered by price, and its worker pools are chosen later.
+        if self.sized.is_none() {
+            let providers = each_once(places.iter().map(|it| it.kind)).len();
+            places[..providers].sort_by_key(|place| {
+                let mut machines = [Role::ControlPlane, Role::Worker]
+                    .map(|it| self.shares(it))
+                    .concat();
+                machines.push((place, StarterSize::Small, 1));
+                quotas::exceeded(place, &machines).is_some()
+            });
+        }
+        places
+    }
+
+    /// A sentence for each quota of a new account that the cluster exceeds.
+    pub(super) fn exceeded_quotas(&self) -> Vec<String> {
+        let roles = [Role::ControlPlane, Role::Worker, Role::LoadBalancer];
+        let machines = roles.map(|it| self.shares(it)).concat();
+        each_once(
+            self.places
+                .iter()
+                .filter_map(|it| quotas::exceeded(it, &machines)),
+        )
     }
 
     /// Whether it has enough witnesses, and the single CPU architecture that the failover agents need.
@@ -135,13 +175,13 @@ impl StarterCluster {
     }
 
     fn works_without(&self, is_lost: &dyn Fn(&StarterPlace) -> bool) -> bool {
-        let left = |nodes: u32| -> u32 {
-            let shares = self.shares(nodes).filter(|(place, _)| !is_lost(place));
-            shares.map(|(_, count)| count).sum()
+        let left = |role: Role| -> u32 {
+            let shares = self.shares(role).into_iter().filter(|it| !is_lost(it.0));
+            shares.map(|(_, _, count)| count).sum()
         };
-        left(self.created_control_planes()) + self.control_hosts >= quorum(self.control_planes)
-            && (left(self.workers) > 0 || !self.hosts.is_empty())
-            && (self.load_balancers == 0 || left(self.load_balancers) > 0)
+        left(Role::ControlPlane) + self.control_hosts >= quorum(self.control_planes)
+            && (left(Role::Worker) > 0 || !self.hosts.is_empty())
+            && (self.load_balancers == 0 || left(Role::LoadBalancer) > 0)
     }
 
     /// What it survives and what not, in lines of at most 80 columns.

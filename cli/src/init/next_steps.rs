@@ -64,12 +64,13 @@ pub(super) fn text(cluster: &StarterCluster, file: &Path, args: &InitArgs) -> St
 }
 
 fn remarks(cluster: &StarterCluster) -> Vec<String> {
-    let mut remarks = Vec::new();
+    let mut remarks = cluster.exceeded_quotas();
     if cluster.has_failover() {
         remarks.push(
             "Failover is enabled: traffic and pods move away from failed nodes sooner.".to_owned(),
         );
     }
+    remarks.push("To schedule security updates and reboots, uncomment `maintenance`.".to_owned());
     let uses = |kind| cluster.places.iter().any(|it| it.kind == kind);
     if uses(ProviderKind::Cloudrift) {
         remarks.push(

@@ -47,6 +47,13 @@ impl StarterPlace {
                 "ap-southeast-3" | "ap-southeast-4" | "eu-central-2" | "eu-south-2"
                 | "me-central-1",
             ) => ["c5.large", "c5.xlarge", "c5.2xlarge"],
+            // The Free plan allows c7i-flex.large, but no c6i. The price tables list it in these regions.
+            (
+                ProviderKind::Aws,
+                "ap-northeast-1" | "ap-south-1" | "ap-southeast-1" | "ap-southeast-2"
+                | "eu-central-1" | "eu-west-1" | "eu-west-2" | "eu-west-3" | "us-east-1"
+                | "us-east-2" | "us-west-2",
+            ) => ["c7i-flex.large", "c6i.xlarge", "c6i.2xlarge"],
             (ProviderKind::Aws, _) => ["c6i.large", "c6i.xlarge", "c6i.2xlarge"],
             (ProviderKind::Gcp, _) => ["e2-standard-2", "e2-standard-4", "e2-standard-8"],
             (ProviderKind::Azure, _) => ["Standard_D2s_v5", "Standard_D4s_v5", "Standard_D8s_v5"],
@@ -73,8 +80,8 @@ pub(super) fn usual_at(kind: ProviderKind) -> Option<(&'static str, &'static str
         ProviderKind::Digitalocean => ("fra1", "ubuntu-24-04-x64"),
         ProviderKind::Aws => ("eu-central-1", AWS_IMAGE),
         ProviderKind::Gcp => ("europe-west3", "ubuntu-2404-lts-amd64"),
-        // The price tables have no disks in Azure's German regions.
-        ProviderKind::Azure => ("westeurope", AZURE_IMAGE),
+        // New tenants cannot use westeurope, and the price tables have no disks in Azure's German regions.
+        ProviderKind::Azure => ("swedencentral", AZURE_IMAGE),
         ProviderKind::Exoscale => ("de-fra-1", "Linux Ubuntu 24.04 LTS 64-bit"),
         ProviderKind::Oci => ("eu-frankfurt-1", "Canonical-Ubuntu-24.04"),
         ProviderKind::Verda => ("FIN-01", "24.04.base"),

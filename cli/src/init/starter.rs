@@ -2,8 +2,7 @@
 
 use super::design::{ASSUMED_HOST_PRICE, ASSUMED_LIBVIRT_PRICE, StarterCluster};
 use super::places::{StarterPlace, credentials, further_types};
-use crate::args::StarterSize;
-use quorate_manifest::manifest::{ProviderKind, major_minor};
+use quorate_manifest::manifest::{ProviderKind, Role, major_minor};
 use quorate_manifest::yaml::scalar_text;
 use quorate_model::catalog::has_networks;
 use quorate_model::graph::builtin::METRICS_SERVER_MINOR;
@@ -11,6 +10,13 @@ use std::fmt::Write as _;
 
 /// The longest name of a pool.
 const POOL_NAME_MAX: usize = 20;
+
+/// It is a comment, because only the user knows when machines may reboot.
+const MAINTENANCE: &str = r#"  # Many security updates take effect only after a reboot. To let `quorate run` drain, update and reboot one machine at
+  # a time, choose a window (in UTC) and uncomment the next line.
+  # maintenance: { window: { days: [sun], start: "02:00", duration: 4h }, updates: security }
+
+"#;
 
 impl StarterCluster {
     /// The manifest as YAML.
@@ -52,13 +58,14 @@ spec:
         );
         if self.has_failover() {
             out.push_str(
-                "  # Moves traffic and pods away from failed nodes sooner. `apply` copies this binary to the machines; for another
-  # CPU architecture, pass a binary with `--agent`. Volumes move only from machines that are confirmed to be off.
+                "  # Moves traffic and pods away from failed nodes sooner. `apply` installs an agent on each machine.
+  # Volumes move only from machines that are confirmed to be off.
   failover: { pods: true, volumes: true }
 
 ",
             );
         }
+        out.push_str(MAINTENANCE);
         if let Some(user) = &self.ssh_user {
             let _ = writeln!(out, "  ssh:\n    user: {}\n", scalar_text(user));
         }
@@ -161,27 +168,17 @@ spec:
     /// Machines of each role, spread over the places.
     fn made_pools(&self, out: &mut String) {
         let roles = [
-            (
-                "control",
-                "control-plane",
-                self.created_control_planes(),
-                self.size,
-            ),
-            ("workers", "worker", self.workers, self.size),
-            (
-                "lb",
-                "load-balancer",
-                self.load_balancers,
-                StarterSize::Small,
-            ),
+            ("control", "control-plane", Role::ControlPlane),
+            ("workers", "worker", Role::Worker),
+            ("lb", "load-balancer", Role::LoadBalancer),
         ];
-        for (pool, role, nodes, size) in roles {
+        for (pool, role_name, role) in roles {
             let sized = self.sized.as_ref().and_then(|it| it.worker_pools.as_ref());
-            if let Some(pools) = sized.filter(|_| role == "worker") {
+            if let Some(pools) = sized.filter(|_| role == Role::Worker) {
                 out.push_str(pools);
                 continue;
             }
-            for (place, count) in self.shares(nodes) {
+            for (place, size, count) in self.shares(role) {
                 let (name, provider) = (self.pool_name(pool, place), place.kind);
                 let machine = place.machine_type(size);
                 let further = further_types(machine);
@@ -194,7 +191,7 @@ spec:
       machineType: {machine}
 {further}      image: {image}
       count: {count}
-      roles: [{role}]
+      roles: [{role_name}]
 "
                 );
                 if provider == ProviderKind::Libvirt {
@@ -252,9 +249,9 @@ spec:
                 "\n  # No load balancers: external clients use the address of one machine. `quorate init --zone ZONE` adds load balancers.\n",
             );
         }
-        let pools = self.shares(self.load_balancers);
+        let pools = self.shares(Role::LoadBalancer).into_iter();
         let pools: Vec<String> = pools
-            .map(|(place, _)| self.pool_name("lb", place))
+            .map(|(place, ..)| self.pool_name("lb", place))
             .collect();
         let _ = write!(
             out,

@@ -308,3 +308,54 @@ fn question_breaks_between_words_and_keeps_its_last_space() {
         "one two\nthree\nfour: "
     );
 }
+
+#[test]
+fn starter_at_three_providers_fits_new_accounts() {
+    for providers in ["hetzner,aws,gcp", "aws,azure,digitalocean"] {
+        for workers in [2, 3] {
+            let flags = format!("--provider {providers} --workers {workers} --zone a.org");
+            let cluster = asked(&flags, &[]).0.unwrap();
+            assert_eq!(cluster.exceeded_quotas(), [""; 0], "{flags}");
+            assert_eq!(cluster.survives(), Some("provider"));
+            let text = cluster.text();
+            for refused in ["lb-aws", "c6i", "westeurope"] {
+                assert!(!text.contains(refused), "{text}");
+            }
+        }
+    }
+}
+
+#[test]
+fn starter_names_each_quota_that_it_exceeds() {
+    for (flags, expected) in [
+        ("aws", &["10 vCPUs in eu-central-1 at aws"][..]),
+        ("aws --region eu-west-1,eu-west-2,eu-west-3", &[]),
+        ("azure", &[]),
+        ("azure --size medium", &["20 vCPUs"]),
+        ("hetzner", &[]),
+        ("hetzner --region fsn1,nbg1 --zone a.org", &["7 machines"]),
+    ] {
+        let found = asked(&format!("--provider {flags}"), &[])
+            .0
+            .unwrap()
+            .exceeded_quotas();
+        assert_eq!(found.len(), expected.len(), "{found:?}");
+        assert!(expected.iter().all(|it| found[0].contains(it)), "{found:?}");
+    }
+}
+
+#[test]
+fn proposed_maintenance_window_is_valid() {
+    let text = asked("--provider hetzner --zone a.org", &[])
+        .0
+        .unwrap()
+        .text();
+    let text = text.replace("# maintenance:", "maintenance:");
+    let manifest = manifest::load(text.as_bytes(), None).manifest.unwrap();
+    assert!(manifest.spec.maintenance.is_some());
+    let found = quorate_validate::validate(&manifest);
+    assert!(
+        found.iter().all(|it| it.severity == Severity::Note),
+        "{found:?}"
+    );
+}
