@@ -160,6 +160,11 @@ fn advice_on_claudie_manifests_helps() {
 }
 
 #[test]
+fn advice_on_what_apply_refuses_helps() {
+    assert_helps("adapters");
+}
+
+#[test]
 fn advice_on_dns_files_helps() {
     assert_helps("dns");
 }

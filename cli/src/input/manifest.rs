@@ -57,6 +57,10 @@ pub(super) fn manifest_of(
             let found = findings_of(manifest, purpose).into_iter();
             findings.extend(found.map(|it| at_object(manifest, entries, it)));
         }
+        #[cfg(feature = "live")]
+        if purpose == ManifestPurpose::Check && is_sound(&findings) {
+            findings.extend(quorate_operations::offline_check::findings(manifest));
+        }
         for finding in &mut findings {
             if !has_sources && finding.path.as_str() == "spec.workloadsFrom" {
                 finding.path = Place::root().field("spec").field("addons");
