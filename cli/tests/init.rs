@@ -262,6 +262,13 @@ fn rehearse(providers: &[&'static str], flags: &[&str]) {
         .lines()
         .filter_map(|it| it.trim().strip_prefix("count: "));
     let machines = counts.map(|count| count.parse::<usize>().unwrap()).sum();
+    // The preflight checks would download these add-ons.
+    let addons = ["networkPolicy:", "localStorage:", "metricsServer:"];
+    let lines = written.split_inclusive('\n');
+    let offline: String = lines
+        .filter(|line| !addons.iter().any(|it| line.contains(it)))
+        .collect();
+    std::fs::write(dir.join("cluster.yaml"), offline).unwrap();
     run(&["providers", "test"]);
     // No machine asks for the agent. The digest of the whole program would take long.
     let apply = ["apply", "--yes", "--agent", "cluster.yaml"];

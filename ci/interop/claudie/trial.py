@@ -38,6 +38,7 @@ class Trial:
     def __init__(self, quorate: str, example: Example, directory: Path) -> None:
         self.quorate, self.example, self.directory = quorate, example, directory
         self.environment = {"PATH": f"{HERE}:{os.environ['PATH']}", "HOME": str(directory), "HTTPS_PROXY": "http://127.0.0.1:1"}
+        self.environment["QUORATE_RELEASE_FILES"] = os.path.abspath(os.environ["QUORATE_RELEASE_FILES"])
         self.clouds: dict[str, Cloud] = {}
 
     def command(self, *words: str, code: int = 0, says: str = "") -> str:
