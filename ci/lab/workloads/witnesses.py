@@ -3,7 +3,7 @@
 
     witnesses.py NAME=PID...
 
-PID is a process of the witness's machine. A witness is up if both WireGuard and the failover agent listen.
+PID is a process of the witness's machine. A witness is up if its mesh interface has a carrier and its failover agent listens.
 """
 
 import re
@@ -14,13 +14,16 @@ from pathlib import Path
 INTERVAL_S = 0.03
 LONGEST_RUN_S = 3600
 # A socket that listens on port 7445 of an address in 10.88.0.0/16.
-LISTENER = re.compile(r"580A:1D15 00000000:0000 0A")
-MESH_PORT = f":{51820:04X} "
+LISTENER = re.compile(rb"580A:1D15 00000000:0000 0A")
 
 
 def is_up(pid: str) -> bool:
-    has_mesh = any(MESH_PORT in table.read_text() for table in Path(f"/proc/{pid}/net").glob("udp*"))
-    with open(f"/proc/{pid}/net/tcp") as sockets:
+    try:
+        has_mesh = Path(f"/proc/{pid}/root/sys/class/net/quorate0/carrier").read_text() == "1\n"
+    except OSError:
+        return False
+    # Listeners come first. A small buffer keeps the kernel from searching its whole table of connections.
+    with open(f"/proc/{pid}/net/tcp", "rb", buffering=128) as sockets:
         return has_mesh and any(map(LISTENER.search, sockets))
 
 
