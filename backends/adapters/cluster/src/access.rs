@@ -35,6 +35,7 @@ use quorate_model::resource::ResourceId;
 use route::MACHINE_TIMEOUT;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::sync::OnceCell;
@@ -55,12 +56,14 @@ pub struct ClusterAccess<R> {
     hosts: Arc<MachineAdapter<R>>,
     pub(crate) manifest: Arc<Manifest>,
     pub(crate) snapshots: Option<SnapshotDir>,
+    /// The most bytes that any attempt has downloaded of the snapshot before a membership change.
+    pub(crate) snapshot_progress: Arc<AtomicU64>,
     /// Changes of etcd's membership that were tried, with the member's id.
     pub(crate) tried: Mutex<BTreeSet<(Verb, u64)>>,
     /// The cluster's network, once it is read.
     pub(crate) network: OnceCell<ClusterNetwork>,
     pub(crate) turns: NodeTurns,
-    /// The add-ons that are being applied.
+    /// The add-ons that are being applied, and the snapshot before a membership change.
     pub(crate) background: BackgroundTasks,
     known: KnownCluster,
     /// The cluster's certificate authorities, once they are known.
@@ -86,6 +89,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             hosts,
             manifest,
             snapshots: None,
+            snapshot_progress: Arc::default(),
             tried: Mutex::default(),
             network: OnceCell::new(),
             turns: NodeTurns::default(),

@@ -3,7 +3,11 @@
 use quorate_model::call::{ApiError, ErrorClass};
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
 use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
+
+const POLL: Duration = Duration::from_millis(10);
 
 /// Tasks by name.
 #[derive(Default)]
@@ -21,6 +25,23 @@ impl BackgroundTasks {
         if tasks.is_empty() {
             tasks.spawn(task);
         }
+    }
+
+    /// Stops a task, and discards its result.
+    pub(crate) fn cancel(&self, name: &str) {
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        all.remove(name);
+    }
+
+    /// Waits for a task until the deadline, and returns whether it has ended.
+    pub(crate) async fn ends_by(&self, name: &str, deadline: Instant) -> Result<bool, ApiError> {
+        while self.is_running(name)? {
+            if Instant::now() >= deadline {
+                return Ok(false);
+            }
+            sleep(POLL).await;
+        }
+        Ok(true)
     }
 
     /// Whether a task is still running. If it has failed, returns its error once.

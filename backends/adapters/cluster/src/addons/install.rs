@@ -24,7 +24,6 @@ pub(crate) const ADDON_WAIT: Duration = Duration::from_secs(15);
 const READY_POLL: Duration = Duration::from_millis(500);
 /// Listing pods and nodes is expensive, so only one in this many polls does it.
 const POLLS_PER_LIST: u32 = 4;
-const TASK_POLL: Duration = Duration::from_millis(10);
 
 /// A request to install one version of an add-on.
 pub(crate) struct AddonCall<'a> {
@@ -50,13 +49,10 @@ impl<R: JobRunner> ClusterAccess<R> {
     async fn advance_addon(&self, client: &Client, call: &AddonCall<'_>) -> CallResult {
         let deadline = Instant::now() + call.wait;
         loop {
-            while self.background.is_running(call.name)? {
-                if Instant::now() >= deadline {
-                    let message =
-                        "its objects are still being applied, or a hook of its chart is running";
-                    return Err(ApiError::new(ErrorClass::Busy, message));
-                }
-                sleep(TASK_POLL).await;
+            if !self.background.ends_by(call.name, deadline).await? {
+                let message =
+                    "its objects are still being applied, or a hook of its chart is running";
+                return Err(ApiError::new(ErrorClass::Busy, message));
             }
             let mark = AddonMark::read(client, call.name).await?;
             if mark.applied == Some(call.fingerprint) {

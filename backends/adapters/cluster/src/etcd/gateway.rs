@@ -148,7 +148,7 @@ impl EtcdGateway {
         body: &Value,
         limit: Duration,
     ) -> Result<T, EtcdError> {
-        let answer = self.open(path, body, limit).await?;
+        let answer = self.open(path, body, Some(limit)).await?;
         let bytes = self.read(answer).await?;
         let text = String::from_utf8_lossy(&bytes);
         tracing::trace!(member = %self.to, request = path, %text, "etcd's response");
@@ -161,7 +161,7 @@ impl EtcdGateway {
         &self,
         path: &str,
         body: &Value,
-        limit: Duration,
+        limit: Option<Duration>,
     ) -> Result<reqwest::Response, EtcdError> {
         let begun = Instant::now();
         let answer = self.send(path, body, limit).await;
@@ -173,11 +173,17 @@ impl EtcdGateway {
         &self,
         path: &str,
         body: &Value,
-        limit: Duration,
+        limit: Option<Duration>,
     ) -> Result<reqwest::Response, EtcdError> {
         let url = format!("https://{}/v3/{path}", self.to);
-        let asked = self.client.post(url).json(body).timeout(limit).send();
-        let answer = asked.await.map_err(|error| self.transport_error(&error))?;
+        let mut request = self.client.post(url).json(body);
+        if let Some(limit) = limit {
+            request = request.timeout(limit);
+        }
+        let answer = request
+            .send()
+            .await
+            .map_err(|error| self.transport_error(&error))?;
         let http = answer.status();
         if http.is_success() {
             return Ok(answer);

@@ -3,6 +3,7 @@
 //!
 //! The stream has one JSON object a line, each with a piece of the database in base64. The last 32
 //! bytes are the SHA-256 of all others. The file equals that of `etcdctl snapshot save`.
+//! etcd cannot resume the stream, because each request reads a new state of the database.
 
 use super::snapshot_dir::{CHECKSUM_BYTES, SnapshotDir, snapshot_name};
 use super::{EtcdError, EtcdGateway, STATUS_TIMEOUT};
@@ -21,11 +22,15 @@ use std::fs;
 use std::io::{self, Write as _};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
-use std::sync::PoisonError;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, PoisonError};
 use std::time::Duration;
+use tokio::time::Instant;
 
-/// Long enough for 8 GB, etcd's largest recommended size, at 20 Mb/s.
-const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(3_600);
+/// How long a membership change waits for its snapshot before it responds with `Busy`. Its call has 60 s.
+const CHANGE_WAIT: Duration = Duration::from_secs(45);
+/// The name of the background task, which is not a valid name for an add-on.
+pub(super) const SNAPSHOT_TASK: &str = "etcd snapshot";
 /// How long the stream may stand still.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a join waits for its snapshot: 100 MB at 40 Mb/s. Most are taken before the join has
@@ -33,6 +38,8 @@ const SILENCE_TIMEOUT: Duration = Duration::from_secs(60);
 const JOIN_SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(20);
 /// A join, and a change of membership that is tried again, use an existing snapshot up to this age.
 const RECENT: SignedDuration = SignedDuration::from_hours(1);
+/// A file that was written this long after its snapshot began is taken for a copy, not for a slow download.
+const LONGEST_DOWNLOAD: SignedDuration = SignedDuration::from_hours(12);
 /// Twice etcd's largest recommended size: a machine must not fill the disk here.
 const MAX_SNAPSHOT_BYTES: u64 = 16 << 30;
 /// A line normally has 32 kB. A much longer one is an error.
@@ -69,21 +76,53 @@ impl<R: JobRunner> ClusterAccess<R> {
     ) -> Result<TakenSnapshot, ApiError> {
         let route = self.route(addresses, None).await?;
         let gateway = self.local_etcd(&route, addresses).await?;
-        take_snapshot(&gateway, self.cluster(), to).await
+        take_snapshot(&gateway, self.cluster(), to, |_| ()).await
     }
 
     /// Takes the snapshot before a change of membership, if there is a directory for it. Only the first
     /// attempt needs a new one: each would push an older snapshot out, and attempts follow within seconds.
+    /// A download that takes longer than one call continues in the background.
     pub(super) async fn snapshot_before(
         &self,
         gateway: &EtcdGateway,
         attempt: ChangeAttempt,
     ) -> Result<(), ApiError> {
-        match &self.snapshots {
-            Some(to) if attempt == ChangeAttempt::Again && self.has_recent(to) => Ok(()),
-            Some(to) => take_snapshot(gateway, self.cluster(), to).await.map(drop),
-            None => Ok(()),
+        let Some(to) = &self.snapshots else {
+            return Ok(());
+        };
+        if attempt == ChangeAttempt::Again && self.has_recent(to) {
+            self.background.cancel(SNAPSHOT_TASK);
+            self.snapshot_progress.store(0, Ordering::Relaxed);
+            return Ok(());
         }
+        if !self.background.is_running(SNAPSHOT_TASK)? {
+            let (gateway, cluster, to) = (gateway.clone(), self.cluster().to_owned(), to.clone());
+            let progress = Arc::clone(&self.snapshot_progress);
+            let download = async move {
+                let report = |bytes| {
+                    progress.fetch_max(bytes, Ordering::Relaxed);
+                };
+                take_snapshot(&gateway, &cluster, &to, report).await?;
+                progress.store(0, Ordering::Relaxed);
+                Ok(())
+            };
+            self.background.start(SNAPSHOT_TASK, Box::pin(download));
+        }
+        let before = self.snapshot_progress.load(Ordering::Relaxed);
+        let deadline = Instant::now() + CHANGE_WAIT;
+        if self.background.ends_by(SNAPSHOT_TASK, deadline).await? {
+            return Ok(());
+        }
+        // A download that starts over has to get further than before, or the change would be retried forever.
+        let bytes = self.snapshot_progress.load(Ordering::Relaxed);
+        let message = format!(
+            "downloading an etcd snapshot first: {} MB so far",
+            bytes / 1_000_000
+        );
+        Err(ApiError {
+            made_progress: bytes > before,
+            ..ApiError::new(ErrorClass::Busy, message)
+        })
     }
 
     /// Notes an attempt to change a member, and returns which one it is.
@@ -95,9 +134,15 @@ impl<R: JobRunner> ClusterAccess<R> {
         }
     }
 
+    /// The age of a snapshot counts from the end of its download, which can itself take more than [`RECENT`].
     fn has_recent(&self, dir: &SnapshotDir) -> bool {
-        let newest = dir.newest(self.cluster()).ok().flatten();
-        newest.is_some_and(|taken| Timestamp::now().duration_since(taken) < RECENT)
+        let completed = || {
+            let begun = dir.newest(self.cluster()).ok()??;
+            let file = dir.files_of(self.cluster()).ok()?.pop()?;
+            let written = Timestamp::try_from(file.metadata().ok()?.modified().ok()?).ok()?;
+            (written.duration_since(begun) < LONGEST_DOWNLOAD).then_some(written)
+        };
+        completed().is_some_and(|at| Timestamp::now().duration_since(at) < RECENT)
     }
 
     /// Takes the snapshot before a control plane joins. A join risks no data and may restore
@@ -115,16 +160,18 @@ impl<R: JobRunner> ClusterAccess<R> {
         let taken = async {
             let route = self.route(addresses, Some(joins)).await?;
             let gateway = self.local_etcd(&route, addresses).await?;
-            take_snapshot(&gateway, self.cluster(), to).await
+            take_snapshot(&gateway, self.cluster(), to, |_| ()).await
         };
         drop(tokio::time::timeout(JOIN_SNAPSHOT_TIMEOUT, Box::pin(taken)).await);
     }
 }
 
+/// `report` gets the number of bytes so far.
 async fn take_snapshot(
     gateway: &EtcdGateway,
     cluster: &str,
     to: &SnapshotDir,
+    report: impl Fn(u64),
 ) -> Result<TakenSnapshot, ApiError> {
     let status = gateway
         .status(STATUS_TIMEOUT)
@@ -141,7 +188,7 @@ async fn take_snapshot(
         .join(snapshot_name(cluster, Timestamp::now(), revision));
     let mut file = PartialFile::new(&path).map_err(|error| write_error(&path, &error))?;
     let body = json!({});
-    let response = gateway.open("maintenance/snapshot", &body, SNAPSHOT_TIMEOUT);
+    let response = gateway.open("maintenance/snapshot", &body, None);
     let response = unless_silent(response).await?;
     let mut response = response.map_err(|e| e.api_error(false))?;
     let mut stream = SnapshotStream::default();
@@ -150,6 +197,7 @@ async fn take_snapshot(
         let chunk = chunk.map_err(|error| gateway.transport_error(&error).api_error(false))?;
         let Some(chunk) = chunk else { break };
         let pieces = stream.push(&chunk).map_err(|e| e.api_error(false))?;
+        report(stream.bytes);
         file.write(&pieces)
             .map_err(|error| write_error(&path, &error))?;
     }
@@ -331,6 +379,20 @@ mod tests {
         }
         stream.finish()?;
         Ok(all)
+    }
+
+    #[test]
+    fn age_of_a_snapshot_counts_from_the_end_of_its_download() {
+        let access = crate::fake::access(&Arc::default());
+        let ago = |minutes| Timestamp::now() - SignedDuration::from_mins(minutes);
+        for (begun, written, is_recent) in [(80, 5, true), (80, 70, false), (1_440, 5, false)] {
+            let folder = tempfile::tempdir().unwrap();
+            let path = folder.path().join(snapshot_name("shop", ago(begun), 5));
+            let file = fs::File::create(path).unwrap();
+            file.set_modified(ago(written).into()).unwrap();
+            let dir = SnapshotDir::new(folder.path(), 1);
+            assert_eq!(access.has_recent(&dir), is_recent, "{begun}, {written}");
+        }
     }
 
     #[test]

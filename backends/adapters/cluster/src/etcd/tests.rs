@@ -1,7 +1,9 @@
+use super::snapshot::{ChangeAttempt, SNAPSHOT_TASK};
 use crate::fake::{access, node_files};
 use crate::{ClusterAccess, ClusterAdapter, SnapshotDir};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use futures_util::FutureExt as _;
 use quorate_fake_cluster::{
     FakeApi, FakeMachines, TestEtcd, TestPki, call, control_plane, credentials, manifest,
 };
@@ -12,6 +14,7 @@ use sha2::{Digest as _, Sha256};
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 type EtcdLab = (
@@ -371,4 +374,44 @@ async fn remove_voteless_clears_an_interrupted_join() {
         .await
         .unwrap_err();
     assert_eq!(error.class, ErrorClass::Refused, "{error}");
+}
+
+#[tokio::test]
+#[ignore = "needs openssl"]
+async fn snapshot_before_a_change_continues_after_its_call_has_ended() {
+    if !TestPki::is_available() {
+        return;
+    }
+    let (_api, lab) = inviting().await;
+    let folder = tempfile::tempdir().unwrap();
+    let kept = SnapshotDir::new(folder.path(), 14);
+    let access = access(&lab).with_snapshots(kept.clone());
+    let addresses = call(Verb::Read, &control_plane(1), &known(1)).addresses;
+    let route = access.route(&addresses, None).await.unwrap();
+    let gateway = access.local_etcd(&route, &addresses).await.unwrap();
+    let attempt = |which| access.snapshot_before(&gateway, which).now_or_never();
+    assert_eq!(attempt(ChangeAttempt::First), None);
+    assert_eq!(attempt(ChangeAttempt::Again), None);
+    let limit = Instant::now() + Duration::from_secs(60);
+    while kept.files_of("shop").unwrap().is_empty() {
+        assert!(Instant::now() < limit);
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    assert_eq!(attempt(ChangeAttempt::Again), Some(Ok(())));
+
+    // A download that advances once and then stalls extends the step's deadline once.
+    tokio::time::pause();
+    let progress = Arc::clone(&access.snapshot_progress);
+    access.background.start(SNAPSHOT_TASK, async move {
+        progress.store(1, Ordering::Relaxed);
+        std::future::pending().await
+    });
+    for made_progress in [true, false] {
+        let waited = access.snapshot_before(&gateway, ChangeAttempt::First).await;
+        let error = waited.unwrap_err();
+        assert_eq!(
+            (error.class, error.made_progress),
+            (ErrorClass::Busy, made_progress)
+        );
+    }
 }
