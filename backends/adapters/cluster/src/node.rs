@@ -13,7 +13,9 @@ use quorate_hosts::JobRunner;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
-use quorate_node::{NodeDriver, NodeResponse, NodeSession, NodeStep, Pending, SystemStep, paths};
+use quorate_node::{
+    EtcdStep, NodeDriver, NodeResponse, NodeSession, NodeStep, Pending, SystemStep, paths,
+};
 use script::StepScript;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use tokio::sync::OwnedMutexGuard;
@@ -91,6 +93,12 @@ impl<'a, R: JobRunner> SshNode<'a, R> {
             self.script.hold(folder);
             self.turn = None;
             self.turn = Some(self.access.turns.take(&self.machine).await);
+        }
+        if let NodeStep::Etcd(EtcdStep::Upload(file, to)) = step {
+            let (hosts, begun) = (self.access.machines(), Instant::now());
+            Box::pin(hosts.upload(&self.machine, self.addresses, file, to)).await?;
+            // A transfer may take any time, as long as it makes progress.
+            self.patience += begun.elapsed();
         }
         let Some(left) = self.patience.checked_sub(self.begun.0.elapsed()) else {
             let (machine, seconds) = (&self.machine, self.patience.as_secs());

@@ -10,9 +10,9 @@ use std::fmt;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
-/// Long enough to upload 8 GB at 30 MB/s.
-const UPLOAD_TIMEOUT: Span = Span::from_secs(300);
-/// The kubelet stops a pod within 30 s, and etcd's tool needs time for a large database.
+/// Long enough for a machine to read and write 8 GB, etcd's largest recommended size, at 10 MB/s.
+const DATA_TIMEOUT: Span = Span::from_secs(1_800);
+/// The kubelet stops a pod within 30 s.
 const TIMEOUT: Span = Span::from_secs(180);
 
 /// One step of the restoration.
@@ -25,12 +25,12 @@ pub struct RestoreStep {
 }
 
 impl RestoreStep {
-    /// How long it may take.
+    /// How long it may take on the machine. The transfer of a snapshot does not count.
     #[must_use]
     pub fn timeout(&self) -> Span {
         match self.action {
-            RestoreAction::Upload(_) => UPLOAD_TIMEOUT,
-            _ => TIMEOUT,
+            RestoreAction::Stop | RestoreAction::Start => TIMEOUT,
+            _ => DATA_TIMEOUT,
         }
     }
 

@@ -73,7 +73,7 @@ impl StepScript {
     ) -> MachineJob<'a> {
         let mut text = "check_owner\n".to_owned();
         text.extend(self.lock.iter().map(|it| hold(it, left.min(LOCK_TIMEOUT))));
-        let (mut release, mut limit, mut input) = (&self.release, left + MARGIN, None);
+        let (mut release, mut limit) = (&self.release, left + MARGIN);
         match step {
             NodeStep::Kubeadm(run) if run.command.changes_node() => {
                 let work = self.with_steps(&run.release, self.calls(step)).text();
@@ -86,7 +86,6 @@ impl StepScript {
         }
         match step {
             NodeStep::Kubeadm(run) => release = &run.release,
-            NodeStep::Etcd(EtcdStep::Upload(file, _)) => input = Some(file.as_path()),
             NodeStep::Etcd(_)
             | NodeStep::Change(_)
             | NodeStep::Api(_, ClusterRequest::RewriteSecrets) => {}
@@ -95,7 +94,6 @@ impl StepScript {
         }
         MachineJob {
             title,
-            input,
             limit,
             mutates: !only_reads(step),
             ..self.with_steps(release, text)
@@ -313,7 +311,8 @@ fn probe((server, path): (&str, &str)) -> String {
 fn etcd(step: &EtcdStep) -> String {
     match step {
         EtcdStep::IsStopped(database) => line("answer etcd_stopped", [&**database]),
-        EtcdStep::Upload(_, to) => line("put", [to, "0600"]) + &line("answer is_whole", [&**to]),
+        // The driver has already transferred the file.
+        EtcdStep::Upload(_, to) => line("answer is_whole", [&**to]),
         EtcdStep::Tool {
             image,
             folder,

@@ -62,6 +62,9 @@ impl LocalShell {
         {
             self.script.hold(folder);
         }
+        if let NodeStep::Etcd(EtcdStep::Upload(file, to)) = step {
+            fs::copy(file, to).unwrap();
+        }
         let job: MachineJob<'_> = self.script.job("test", step, self.left);
         let job = job.with("Q_OWNER", "shop".to_owned());
         // Neither the owner nor the systemd of this computer has a say.
@@ -74,10 +77,7 @@ impl LocalShell {
             "PATH",
             format!("{}:{}", self.path("bin"), std::env::var("PATH").unwrap()),
         );
-        shell.stdin(
-            job.input
-                .map_or(Stdio::null(), |it| fs::File::open(it).unwrap().into()),
-        );
+        shell.stdin(Stdio::null());
         shell.stdout(Stdio::piped()).stderr(Stdio::piped());
         shell.process_group(0).spawn().unwrap()
     }
