@@ -1,7 +1,7 @@
 //! The revisions of a Helm release, which Helm stores in Secrets as JSON, compressed and then encoded in base64.
 
 use super::apply::REQUEST_TIMEOUT;
-use crate::api::with_timeout;
+use crate::api::{Pages, with_timeout};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use flate2::Compression;
@@ -96,11 +96,11 @@ pub(super) async fn live_revisions(
     client: &Client,
     addon: &Addon,
 ) -> Result<Vec<Revision>, ApiError> {
-    let api: Api<Secret> = Api::namespaced(client.clone(), addon.namespace());
+    let path = format!("/api/v1/namespaces/{}/secrets", addon.namespace());
     let params = ListParams::default().labels(&format!("name={}", addon.name));
-    let mut secrets = with_timeout(4 * REQUEST_TIMEOUT, false, api.list(&params))
-        .await?
-        .items;
+    let mut secrets = Pages::new(client, &path, params)
+        .all(|_: &mut Secret| ())
+        .await?;
     secrets.retain(|it| {
         it.labels()
             .get("owner")

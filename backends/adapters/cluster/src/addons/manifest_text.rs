@@ -6,7 +6,7 @@ use quorate_model::call::{ApiError, ErrorClass};
 use serde_json::Value;
 use std::time::Duration;
 
-/// Long enough for half a megabyte over a slow connection.
+/// A download fails if nothing arrives for this long.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Reads a file of the user.
@@ -36,7 +36,9 @@ pub(super) async fn fetch(url: &str, instead: &str) -> Result<String, ApiError> 
             format!("cannot download {url} ({why}){no_copy}; you can specify a file in {instead}");
         ApiError::new(ErrorClass::Retryable, what)
     };
-    let client = reqwest::Client::builder().timeout(FETCH_TIMEOUT).build();
+    let client = reqwest::Client::builder()
+        .read_timeout(FETCH_TIMEOUT)
+        .build();
     let client = client.map_err(|error| trouble(error.to_string()))?;
     let bytes = match download(&client, url).await {
         Ok(bytes) if bytes.len() > MAX_BYTES => {

@@ -54,9 +54,11 @@ pub(super) async fn readiness(
         .map(|(key, value)| format!("{key}={}", text(value)))
         .collect();
     let params = ListParams::default().labels(&labels.join(","));
-    let api: Api<Pod> = Api::namespaced(client.clone(), &id.namespace);
-    let pods = with_timeout(REQUEST_TIMEOUT, false, api.list(&params)).await?;
-    let pods: Vec<Value> = pods.items.iter().map(|it| json!(it)).collect();
+    let path = format!("/api/v1/namespaces/{}/pods", id.namespace);
+    let pods = Pages::new(client, &path, params)
+        .all(|_: &mut Pod| ())
+        .await?;
+    let pods: Vec<Value> = pods.iter().map(|it| json!(it)).collect();
     if id.kind == "DaemonSet" {
         let mut nodes = Pages::nodes(client).await?;
         nodes.retain(|it| node_ready(it).is_none() || joined_after_metrics_server(object, it));

@@ -1,8 +1,8 @@
-//! Lists of any length. They are read in compressed pages, and each page has its own time limit.
+//! Lists of any length. They are read in compressed pages, and time out only if a page stops arriving.
 
 use super::error::with_timeout;
 use flate2::read::GzDecoder;
-use futures_util::AsyncReadExt as _;
+use futures_util::{AsyncRead, AsyncReadExt as _};
 use http::header::{ACCEPT_ENCODING, HeaderValue};
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::Client;
@@ -16,7 +16,7 @@ use std::time::Duration;
 
 /// The number of objects in one page, as kubectl asks for them.
 pub(crate) const PAGE_OBJECTS: u32 = 500;
-/// The limit for one page, over a slow connection.
+/// How long the API server may send nothing of a page.
 pub(crate) const PAGE_TIMEOUT: Duration = Duration::from_secs(10);
 /// No page is larger, because etcd stores no object of more than 1.5 MiB.
 const PAGE_BYTES: u64 = 1 << 30;
@@ -58,7 +58,7 @@ impl<'a> Pages<'a> {
         self.next.is_some()
     }
 
-    /// The objects of the next page, which has to arrive within `limit`.
+    /// The objects of the next page. Fails if nothing arrives for `limit`.
     pub(crate) async fn objects<T: DeserializeOwned>(
         &mut self,
         limit: Duration,
@@ -110,13 +110,8 @@ impl<'a> Pages<'a> {
         let mut request = request.map_err(|error| self.unexpected(error))?;
         let gzip = HeaderValue::from_static("gzip");
         request.headers_mut().insert(ACCEPT_ENCODING, gzip);
-        let body = with_timeout(limit, false, async {
-            let mut stream = Box::pin(self.client.request_stream(request).await?);
-            let mut body = Vec::new();
-            let read = stream.read_to_end(&mut body).await;
-            read.map(|_| body).map_err(kube::Error::ReadEvents)
-        });
-        let body = body.await?;
+        let stream = with_timeout(limit, false, self.client.request_stream(request)).await?;
+        let body = read_body(stream, limit).await?;
         // The API server compresses only large answers.
         if !body.starts_with(&GZIP) {
             return Ok(body);
@@ -146,6 +141,24 @@ impl<'a> Pages<'a> {
     fn unexpected(&self, error: impl std::fmt::Display) -> ApiError {
         let message = format!("{} has an unexpected format: {error}", self.path);
         ApiError::new(ErrorClass::Invalid, message)
+    }
+}
+
+/// Reads a response for as long as its bytes keep arriving, with pauses of at most `limit`.
+async fn read_body(stream: impl AsyncRead, limit: Duration) -> Result<Vec<u8>, ApiError> {
+    let mut stream = Box::pin(stream.take(PAGE_BYTES));
+    let (mut body, mut chunk) = (Vec::new(), vec![0; 64 << 10]);
+    loop {
+        let read = async {
+            stream
+                .read(&mut chunk)
+                .await
+                .map_err(kube::Error::ReadEvents)
+        };
+        match with_timeout(limit, false, read).await? {
+            0 => return Ok(body),
+            length => body.extend_from_slice(&chunk[..length]),
+        }
     }
 }
 

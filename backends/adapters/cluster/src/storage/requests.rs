@@ -45,7 +45,8 @@ impl ApiRequests {
             labels => ListParams::default().labels(labels),
         };
         let mut pages = Pages::new(&self.client, collection, params);
-        let mut all = pages.objects(self.time_left()).await?;
+        let first = async { Ok(pages.objects(self.time_left()).await) };
+        let mut all = with_timeout(self.time_left(), false, first).await??;
         while pages.has_more() {
             let begun = Instant::now();
             all.append(&mut pages.objects(PAGE_TIMEOUT).await?);

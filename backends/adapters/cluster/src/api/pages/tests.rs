@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::fake::serve_api;
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use quorate_fake_cluster::large::fill;
 use quorate_fake_cluster::{TestPki, control_plane, manifest};
 use quorate_manifest::manifest::Manifest;
@@ -48,4 +49,20 @@ async fn list_has_all_its_pages_or_fails() {
     );
     api.store.lock().unwrap().pod_pages[0].truncate(1_000);
     assert_eq!(pods().await.unwrap_err().class, ErrorClass::Invalid);
+}
+
+#[tokio::test(start_paused = true)]
+async fn page_times_out_only_when_it_stops_arriving() {
+    let read = |pauses: [u64; 3]| {
+        let chunks = stream::iter(pauses).then(|seconds| async move {
+            tokio::time::sleep(Duration::from_secs(seconds)).await;
+            Ok(b"x")
+        });
+        read_body(chunks.into_async_read(), PAGE_TIMEOUT)
+    };
+    assert_eq!(read([9, 9, 9]).await.unwrap(), b"xxx");
+    assert_eq!(
+        read([1, 11, 1]).await.unwrap_err().class,
+        ErrorClass::Retryable
+    );
 }
