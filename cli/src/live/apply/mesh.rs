@@ -14,6 +14,8 @@ use std::time::Duration;
 
 /// A silent peer takes 3 s, and the login a few more. `quorate status` tests slower machines.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
+/// That time is allowed once for each group of this many machines, because SSH sessions are limited.
+const MACHINES_PER_GROUP: usize = 32;
 
 /// Tests the mesh from every machine after an apply that converged. Returns nothing after other
 /// runs, or if the test takes too long or is stopped.
@@ -29,17 +31,18 @@ pub(super) async fn check_mesh(
     let (EngineExit::Converged, Some(seen)) = (&ended.ending, ended.engine.observation()) else {
         return Vec::new();
     };
-    let peers = ended
+    let peers: Vec<_> = ended
         .engine
         .journal_state()
         .peers
         .values()
         .cloned()
         .collect();
+    let groups = peers.len().div_ceil(MACHINES_PER_GROUP).max(1) as u32;
     tokio::select! {
         views = mesh_health::test_all(world, peers, seen) => views,
         _ = signals.recv() => Vec::new(),
-        () = tokio::time::sleep(CHECK_TIMEOUT) => {
+        () = tokio::time::sleep(CHECK_TIMEOUT * groups) => {
             terminal::eprint("warning: the mesh test timed out; `quorate status` runs \
                               it again\n");
             Vec::new()
