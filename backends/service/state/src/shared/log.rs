@@ -30,9 +30,8 @@ use tokio::time::sleep;
 
 /// How many records are read at the same time.
 const READ_AHEAD: u64 = 8;
-/// Guesses of how large objects are, for the time limits of their requests.
+/// Most records are smaller than this.
 const RECORD_BYTES: usize = 1 << 20;
-const SNAPSHOT_BYTES: usize = 8 << 20;
 
 /// Why the log cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -146,7 +145,13 @@ impl SharedLog {
             let numbers = self.next..self.next + READ_AHEAD;
             let reads = numbers.map(|number| {
                 let (requests, key) = (self.requests.clone(), log_key(number));
-                let read = async move { requests.read(&key, RECORD_BYTES).await };
+                let read = async move {
+                    // The first attempt has a time limit, so that a lost request does not delay a takeover for long.
+                    match requests.get(&key, RECORD_BYTES).await {
+                        Err(ObjectError::Unanswered(_)) => requests.download(&key).await,
+                        response => response,
+                    }
+                };
                 (number, tokio::spawn(read))
             });
             for (number, read) in reads.collect::<Vec<_>>() {
@@ -166,7 +171,7 @@ impl SharedLog {
                 Ok(number) => {
                     let key = snapshot_key(number);
                     // One that was deleted meanwhile has a successor.
-                    if let Some(record) = self.requests.read(&key, SNAPSHOT_BYTES).await? {
+                    if let Some(record) = self.requests.download(&key).await? {
                         self.apply(&key, &record, number)?;
                         self.kept = number;
                         return Ok(true);

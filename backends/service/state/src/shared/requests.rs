@@ -1,4 +1,5 @@
-//! Requests of a shared state to its object store. Each has a time limit.
+//! Requests of a shared state to its object store. All but downloads have a short time limit, so that a
+//! lost request can be repeated before the lease ends.
 
 use quorate_bucket::{ObjectError, ObjectStore};
 use std::sync::Arc;
@@ -14,7 +15,7 @@ pub(super) const TRIES: u32 = 8;
 /// The key of the object with which conditional writes are tested.
 const PROBE: &str = "probe";
 
-/// The object store. Every request is one try, except for `read`, `announce` and `creates_once`.
+/// The object store. Every request is one try, except for `read`, `download`, `announce` and `creates_once`.
 #[derive(Clone)]
 pub(super) struct BucketRequests(Arc<dyn ObjectStore>);
 
@@ -57,13 +58,14 @@ impl BucketRequests {
         limited(0, self.0.delete(key)).await
     }
 
-    /// As `get`, with repetitions.
-    pub(super) async fn read(
-        &self,
-        key: &str,
-        bytes: usize,
-    ) -> Result<Option<Vec<u8>>, ObjectError> {
-        repeated(|| self.get(key, bytes)).await
+    /// Reads a small object, with repetitions.
+    pub(super) async fn read(&self, key: &str) -> Result<Option<Vec<u8>>, ObjectError> {
+        repeated(|| self.get(key, 0)).await
+    }
+
+    /// Reads an object of any size, with repetitions. The object store ends a download that stalls.
+    pub(super) async fn download(&self, key: &str) -> Result<Option<Vec<u8>>, ObjectError> {
+        repeated(|| self.0.get(key)).await
     }
 
     /// Stores an object of which only the key matters.

@@ -147,7 +147,7 @@ impl SharedLog {
         let key = lease_key(term.number);
         loop {
             let asked = (self.clock)();
-            let beat = self.requests.read(&key, 0).await?;
+            let beat = self.requests.read(&key).await?;
             if beat.as_deref() == Some(DONE) {
                 return Ok(());
             }

@@ -36,3 +36,19 @@ fn lease_survives_a_slow_first_write() {
         });
     }
 }
+
+#[test]
+fn catch_up_waits_for_slow_downloads_of_snapshots_and_records() {
+    let world = SharedWorld::new(1, false);
+    simulated(1, async {
+        let mut log = new_log(&world);
+        log.snapshot_every = 2;
+        let lease = log.take("a", &holder("a"), IfHeld::Refuse).await.unwrap();
+        log.append(vec![1], &lease).await.unwrap();
+        log.append(vec![2], &lease).await.unwrap();
+        world.lock().download_time = Some(Duration::from_secs(300));
+        let mut reader = new_log(&world);
+        reader.catch_up().await.unwrap();
+        assert_eq!((reader.kept, reader.file()), (2, &[2][..]));
+    });
+}

@@ -20,6 +20,8 @@ pub(super) struct TestWorld {
     pub(super) ignores_conditions: bool,
     /// Until then it takes no record, as a server that has just started.
     pub(super) warm_at: Option<Instant>,
+    /// How long it takes to download an object that exists.
+    pub(super) download_time: Option<Duration>,
     pub(super) done: BTreeSet<usize>,
     /// The newest term that has begun to work.
     pub(super) working: u64,
@@ -37,6 +39,7 @@ impl SharedWorld {
             is_down: false,
             ignores_conditions: false,
             warm_at: None,
+            download_time: None,
             done: BTreeSet::new(),
             working: 0,
         })))
@@ -118,6 +121,10 @@ impl ObjectStore for SharedWorld {
     }
 
     async fn get(&self, key: &str) -> Result<Option<Vec<u8>>, ObjectError> {
+        let time = self.lock().download_time;
+        if let Some(time) = time.filter(|_| self.lock().objects.contains_key(key)) {
+            sleep(time).await;
+        }
         let key = key.to_owned();
         self.request(move |objects| objects.get(&key).cloned())
             .await
