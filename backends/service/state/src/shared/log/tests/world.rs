@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 use tokio::sync::oneshot;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 /// The object store, the clouds, and what has happened there.
 pub(super) struct TestWorld {
@@ -87,9 +87,11 @@ impl SharedWorld {
                 }
             });
         }
-        answered
-            .await
-            .map_err(|_| ObjectError::Unanswered("lost".to_owned()))
+        // Like a real bucket's client, this gives up on a request that makes no progress.
+        match timeout(Duration::from_secs(60), answered).await {
+            Ok(Ok(response)) => Ok(response),
+            Ok(Err(_)) | Err(_) => Err(ObjectError::Unanswered("lost".to_owned())),
+        }
     }
 }
 
