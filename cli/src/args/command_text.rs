@@ -11,11 +11,12 @@ impl ClusterArgs {
             "quorate {name} {}",
             shell_word(&self.file.to_string_lossy())
         );
-        let LiveArgs { state, data, .. } = &self.live;
+        let LiveArgs { state, agent, data } = &self.live;
         let path = |path: &Path| path.to_string_lossy().into_owned();
         for (option, value) in [
             ("cluster", self.cluster.clone()),
             ("state", state.as_deref().map(path)),
+            ("agent", agent.as_deref().map(path)),
             ("data", data.as_deref().map(path)),
         ] {
             if let Some(value) = value {
@@ -37,7 +38,7 @@ mod tests {
             (&["shop.yaml"][..], "quorate status shop.yaml"),
             (
                 &["it's.yaml", "--state", "a b", "--agent", "x"],
-                r"quorate status 'it'\''s.yaml' --state 'a b'",
+                r"quorate status 'it'\''s.yaml' --state 'a b' --agent x",
             ),
             (
                 &["--data=$HOME", "--cluster", "shop", "all.yaml"],

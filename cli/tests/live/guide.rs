@@ -47,7 +47,7 @@ fn provisioning_guide_shows_real_output() {
     let run = |args: &[&str], code: i32| {
         let mut command = clouds.command(args);
         // No machine asks for the mesh agent. The digest of the whole program would take long.
-        command.args(["shop.yaml", "--agent", "key.pub"]);
+        command.arg("shop.yaml").env("QUORATE_AGENT", "key.pub");
         let output = command.env("COLUMNS", "120").output().unwrap();
         assert_eq!(output.status.code(), Some(code), "{}", text(&output));
         text(&output)

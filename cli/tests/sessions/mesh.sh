@@ -9,7 +9,7 @@ on_servers
 refused 'Cluster shop has not been created yet' status
 advised 'quorate plan' || [ $? = 2 ]
 echo 51820 >closed-port
-says 'allow UDP port 51820' advised 'quorate apply' shop.yaml 'shop.yaml --yes --agent key.pub'
+says 'allow UDP port 51820' advised 'quorate apply' shop.yaml 'shop.yaml --yes'
 refused 'allow UDP port 51820' status
 rm closed-port
 says 'Cluster shop is healthy' status

@@ -52,8 +52,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         let Some(uname) = output.value("wants program") else {
             return Ok(output);
         };
-        let program = self.programs.get(role, uname);
-        let program = program.map_err(|it| ApiError::new(ErrorClass::Invalid, it.to_string()))?;
+        let program = self.programs.get(role, uname)?;
         let delivery = Delivery {
             program,
             title: match role {

@@ -5,7 +5,7 @@
 use crate::local_file::{LocalFile, run_blocking, sha256};
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use quorate_model::call::ApiError;
+use quorate_model::call::{ApiError, ErrorClass};
 use std::fs::{self, File};
 use std::io::{self, Read, Seek as _};
 use std::os::unix::fs::FileExt as _;
@@ -97,6 +97,12 @@ pub enum MissingProgram {
     Unreadable(String),
 }
 
+impl From<MissingProgram> for ApiError {
+    fn from(missing: MissingProgram) -> Self {
+        Self::new(ErrorClass::Invalid, missing.to_string())
+    }
+}
+
 /// One program.
 pub struct NodeProgram {
     /// None for a script or a rare architecture. Every machine then tries it.
@@ -183,7 +189,7 @@ fn has_prefix(path: &Path, prefix: &str) -> bool {
 pub struct NodePrograms(Result<Vec<NodeProgram>, MissingProgram>);
 
 impl NodePrograms {
-    /// `given` is the value of `--agent`. An error is reported only when a machine needs a program.
+    /// `given` is the value of `--agent`. An error is reported only by calls that may install a program.
     #[must_use]
     pub fn find(given: Option<&Path>) -> Self {
         let variable = env::var_os("QUORATE_AGENT").filter(|it| !it.is_empty());
@@ -248,6 +254,7 @@ impl NodePrograms {
 
     /// The value of `Q_PROGRAMS` for `scripts/programs.sh`.
     pub(crate) async fn checksums(&self, role: ProgramRole) -> Result<String, ApiError> {
+        self.0.as_ref().map_err(Clone::clone)?;
         let mut lines = Vec::new();
         for uname in ["x86_64", "aarch64", "*"] {
             if let Ok(program) = self.get(role, uname) {

@@ -15,7 +15,7 @@ pub struct ClusterContext {
     pub manifest: Arc<Manifest>,
     /// The directory or the bucket with the state.
     pub place: PathBuf,
-    /// The binary that machines get as their agent. The default is this program.
+    /// The agent for machines, or a directory of agents. The default is the embedded agents.
     pub agent: Option<PathBuf>,
     /// Receives progress and warnings.
     pub messages: Messages,

@@ -22,7 +22,7 @@ pub struct ServiceSettings {
     pub file: Option<Arc<dyn ManifestFile>>,
     /// The directory or the bucket with the state, if it is not the default one.
     pub state: Option<PathBuf>,
-    /// The binary that machines get as their agent. The default is this program.
+    /// The agent for machines, or a directory of agents. The default is the embedded agents.
     pub agent: Option<PathBuf>,
     /// Seconds between checks while the cluster matches the manifest.
     pub interval: u64,

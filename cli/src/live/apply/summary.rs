@@ -157,7 +157,7 @@ pub(super) fn advice(fault: &ApiError) -> &'static str {
             "use credentials that allow this operation; if a host key has changed, see `quorate forget \
              --help`"
         }
-        ErrorClass::Invalid => "change the manifest as the message says",
+        ErrorClass::Invalid => "correct the cause that the message names",
         ErrorClass::NotFound => "find out who or what deleted it",
         ErrorClass::Refused => {
             "a guard blocked the step: do what the message says, or bring back the etcd members or \

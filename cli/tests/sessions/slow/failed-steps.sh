@@ -49,7 +49,7 @@ END
 
 grow
 rejects 400 Unsupported
-advises 'change the manifest as the message says'
+advises 'correct the cause that the message names'
 edit "count: $count" "count: $((count - 1))"
 continues
 end_faults

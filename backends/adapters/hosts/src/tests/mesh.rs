@@ -12,8 +12,8 @@ async fn call_uploads_the_mesh_agent_once() {
     let says = [
         "wants program x86_64\n",
         "wants offset 0\n",
-        "note: SELinux may not let it be used\n",
-        &key,
+        "",
+        &format!("note: SELinux may not let it be used\n{key}"),
     ];
     let create = call(Verb::Create, Some(peer()), Kind::Peer, &[]);
     let error = hosts(&says, None, true).0.call(&create).await.unwrap_err();

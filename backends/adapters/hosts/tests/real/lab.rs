@@ -100,7 +100,7 @@ impl TestSshd {
         // bash reads this computer's `.bashrc` for ssh, unless another shell is around it.
         let settings = format!(
             "Port {port}\nListenAddress {address}\nHostKey {at}/host\nPidFile none\n\
-             AuthorizedKeysFile {at}/authorized\nStrictModes no\nUsePAM no\n\
+             AuthorizedKeysFile {at}/authorized .ssh/authorized_keys\nStrictModes no\nUsePAM no\n\
              PasswordAuthentication no\nPermitRootLogin yes\nLoginGraceTime 120\n\
              MaxSessions 10\nMaxStartups 100\nPermitUserRC no\nSetEnv SHLVL=2\n"
         );

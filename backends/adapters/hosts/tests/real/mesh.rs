@@ -1,5 +1,6 @@
 //! Machines join the mesh, are repaired and leave it, with real WireGuard in network namespaces.
 
+mod agents;
 mod mesh_lab;
 mod refusals;
 mod rotation;

@@ -45,7 +45,8 @@ const SURROUNDINGS: &str = "\
         [ ! -d $folder ] || mount -t tmpfs qhosts $folder
     done
     mount -t tmpfs qhosts /run
-    mkdir -p /run/sshd /run/wireguard
+    mkdir -p /run/sshd /run/wireguard /root/.ssh
+    : >>/root/.ssh/authorized_keys
     echo 0 >/proc/sys/net/ipv4/ip_forward
     shift
     exec \"$@\"";

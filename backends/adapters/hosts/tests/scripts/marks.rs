@@ -12,6 +12,7 @@ const BEGIN: &str = concat!(
 );
 
 const PROBE: &str = concat!(
+    include_str!("../../scripts/updates.sh"),
     include_str!("../../scripts/haproxy_lib.sh"),
     include_str!("../../scripts/probe.sh"),
 );
