@@ -122,7 +122,7 @@ impl StarterCluster {
         )
     }
 
-    /// Whether it has enough witnesses, and the single CPU architecture that the failover agents need.
+    /// Whether it has enough witnesses, and one CPU architecture: a build from source has only one agent.
     pub(super) fn has_failover(&self) -> bool {
         let machines = self.created_control_planes()
             + self.workers
