@@ -10,7 +10,7 @@ ready() { quorate providers test shop.yaml; }
 helm_runs() { printf '#!/bin/sh\n%s\n' "$1" >bin/helm && chmod +x bin/helm; }
 
 # Both commands report all problems together.
-at_cloud "$(pool a 1 'roles: [control-plane, worker]'), $(pool arm 1 'roles: [worker]' | sed s/t3/t4g/)" "failover: {}
+at_cloud "$(pool a 3 'roles: [control-plane, worker]'), $(pool arm 1 'roles: [worker]' | sed s/t3/t4g/)" "failover: {}
   kubernetes: { version: 1.35.2, cni: { name: flannel }, metricsServer: {} }
   addons: [{ name: web, chart: { repository: 'https://charts.example.com', name: web, version: 1.0.0 } }]"
 ssh-keygen -q -p -N 'of the test' -f key
@@ -32,7 +32,7 @@ quorate destroy shop.yaml --yes
 
 # The key works through an agent, and the SSH configuration can name one that Quorate does not see.
 edit t4g t3
-edit 'failover: {}' ''
+edit 'failover: {}' 'mesh: { cidr: 10.88.0.0/24 }'
 edit 'flannel }, metricsServer: {}' 'bridge }'
 helm_runs 'case $* in version*) echo v3.19.0 ;; *=1.0.0*) echo "Error: no such version" >&2; exit 1 ;; esac'
 refused "correct the chart's" ready
@@ -49,7 +49,7 @@ at_cloud "$(pool a 2)"
 edit 'file: key' 'env: KEY'
 KEY=$(<key) refused 'a key without a passphrase' ready
 ssh-keygen -q -p -P 'of the test' -N '' -f key
-KEY=$(<key) again
+KEY=$(<key) ready
 edit 'env: KEY' 'file: key'
 chmod 644 key
 refused 'other users can access it' ready
@@ -68,8 +68,17 @@ fault 'api-error, status: 400, code: InvalidRequest, requests: { path: /Describe
 edit 'count: 2' 'count: 3'
 refused 'error: provider aws' apply
 edit 'count: 3' 'count: 2'
-[[ $(cloud POST / 'Action=DescribeInstances&Version=2016-11-15') =~ instanceId.(i-[0-9a-f]+) ]]
+[[ $(cloud POST / 'Action=DescribeInstances&Version=2016-11-15&Filter.1.Name=tag:Name&Filter.1.Value.1=shop-a-1') =~ instanceId.(i-[0-9a-f]+) ]]
 cloud POST / "Action=TerminateInstances&Version=2016-11-15&InstanceId.1=${BASH_REMATCH[1]}"
 while [[ $(cloud GET /_quorate/things) == *shutting-down* ]]; do sleep 0.05; done
 rm -r machines/shop_a_1
 says 'warning: provider aws' apply
+
+# Existing hosts are asked for their architecture.
+[ "$(uname -m)" != aarch64 ] || exit 0
+on_servers
+echo '  failover: { endpoints: false }' >>shop.yaml
+# shellcheck disable=SC2016 # The stand-in for ssh expands it.
+echo '[[ $job != *"uname -m"* ]] || echo "$CPU"' >>bin/ssh
+CPU=aarch64 refused 'error: node pool own:' quorate providers test shop.yaml --agent agent --state hosts
+CPU=x86_64 "${last[@]}"

@@ -65,6 +65,7 @@ machine='count: 1, provider: p, region: RegionOne, machineType: m1.small, image:
 manifest '{ name: p, type: openstack }' \
   "{ name: a, $machine, roles: [control-plane, worker] }, { name: lb, $machine, roles: [load-balancer] }" \
   'kubernetes: { version: 1.35.2, cni: { name: bridge } }
+  mesh: { cidr: 10.88.0.0/24 }
   loadBalancers: [{ name: front, pools: [lb], roles: [{ name: https, kind: ingress, port: 443, targetPort: 30443 }] }]
   dns: [{ provider: p, zone: example.com, hostname: shop, loadBalancer: front }]'
 refused 'use a DNS provider of another type' ready

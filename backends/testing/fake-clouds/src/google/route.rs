@@ -71,14 +71,16 @@ impl FakeGoogle {
         }
     }
 
-    /// The regions with the only quota that this project has.
+    /// The regions with their quotas. Only that for instances is enforced; each counts as two vCPUs.
     fn regions(&self, project: &str) -> Vec<Value> {
         let limit = self.account.quota.unwrap_or(catalog::INSTANCES_MAX);
         let used = self.store.machines().len();
         let quota = json!({"metric": "INSTANCES", "limit": f64::from(limit), "usage": used as f64});
+        let (limit, usage) = (8.0 * f64::from(limit), 2.0 * used as f64);
+        let cpus = json!({"metric": "CPUS", "limit": limit, "usage": usage});
         let mut regions = catalog::regions(project);
         for region in &mut regions {
-            region["quotas"] = json!([quota]);
+            region["quotas"] = json!([quota, cpus]);
         }
         regions
     }

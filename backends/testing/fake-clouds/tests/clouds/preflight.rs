@@ -98,7 +98,7 @@ impl<V: VendorApi> VendorFixture<V> {
     }
 
     async fn denied_request_is_a_note(&self, path: &str) {
-        let mut denial = VendorFault::new(VendorFaultVerb::ApiError);
+        let mut denial = VendorFault::new(VendorFaultVerb::Error);
         denial.requests.path = Some(path.to_owned());
         (denial.status, denial.code) = (Some(403), Some("Forbidden".to_owned()));
         let cloud = fixture::cloud(FakeCloudSettings {
