@@ -67,7 +67,8 @@ for url in gs://states/shop gs:/states/shop S3://states/shop https://example.com
   refused 'specify a local directory' apply --state $url
 done
 refused 'specify a local path' quorate etcd snapshot shop.yaml --to s3://backups/shop
-refused 'not a valid bucket URL' quorate recover --identity key --from gs://backups/shop
+quorate init own.yaml --host 203.0.113.1
+refused 'not a valid bucket URL' quorate recover own.yaml --identity key --from gs://backups/shop
 [ -z "$(find . -name '*:')" ]
 
 # This is the directory that earlier releases created for the URL.
