@@ -53,11 +53,12 @@ pub async fn preflight(
     if checks.installs(Kind::Standby) {
         let is_new = checks.created().any(|it| it.spec.kind() == Kind::Standby);
         if let Err(error) = world.hosts.standby_setup(is_new) {
+            let fix = "standbys need `--state s3://BUCKET/PREFIX`, and their credentials directory; a \
+                       relative path starts at the current directory";
             checks.report.problems.push(PreflightProblem {
-what: error.detail,
-fix: "standbys need `--state s3://BUCKET/PREFIX`, and their credentials directory; a \
-                      relative path starts at the current directory".to_owned(),
-});
+                what: error.detail,
+                fix: fix.to_owned(),
+            });
         }
     }
     let report = check_locally(checks).await;

@@ -63,7 +63,9 @@ impl ChangeCounts {
         match news {
             RunNews::Called(flight) if flight.call.verb.mutates() => {
                 let call = &flight.call;
-                self.kinds.insert(call.target.clone(), call.kind);
+                let is_mesh_agent = call.target.is_agents() && call.resource.is_none();
+                let kind = if is_mesh_agent { Kind::Peer } else { call.kind };
+                self.kinds.insert(call.target.clone(), kind);
             }
             RunNews::Answered(flight, Ok(reply)) => {
                 for note in reply.notes() {

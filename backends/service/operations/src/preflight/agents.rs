@@ -38,7 +38,9 @@ async fn check_pool(checks: &mut Checks<'_>, pool: &NodePool, kind: Kind) {
             && let Some(error) = found.into_iter().find_map(missing)
         {
             checks.report.notes.push(format!(
-"node pool {name} needs an agent only for failover, or if its kernel has no WireGuard: {error}"));
+                "node pool {name} needs an agent only for failover, or if its kernel has no \
+                 WireGuard: {error}"
+            ));
         }
         return;
     }
