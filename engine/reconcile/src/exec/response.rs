@@ -174,7 +174,7 @@ impl Executor {
                 self.steps[step as usize].failures = 0;
                 self.restart_clock(step, context.now);
                 self.note_wait(step, error, context);
-                self.queue(step, again, context);
+                self.wait(step, again, self.limits.backoff_base, context);
             }
             ErrorClass::Retryable => match self.booting_for(step, context.now) {
                 Some(since) => self.retry_boot(step, again, since, error, context),
