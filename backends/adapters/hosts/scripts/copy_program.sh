@@ -26,13 +26,14 @@ is_in_mesh() {
 if { is_in_mesh && copy_from "$Q_MESH" "$Q_MESH_PORT"; } || copy_from "$Q_HOST" "$Q_PORT"; then
     if [ "$(gzip -dc <"$partial" | sha256)" = "$Q_SUM" ]; then
         mv -f "$partial" "$Q_FILE"
+        echo "copy complete"
         exit 0
     fi
     echo "failed the copy has a wrong checksum"
     rm -f "$partial"
 # A login that fails can print a message, which is no progress.
 elif [ "$(wc -c <"$partial")" -gt $((before + 16384)) ]; then
-    echo "unfinished $(wc -c <"$partial")"
+    echo "copy unfinished"
 else
     echo "failed $(tail -n 1 "$var/copy/errors" | tr -d '\r')"
 fi

@@ -191,10 +191,11 @@ impl<R: JobRunner> MachineAdapter<R> {
             ));
         }
         let output = output?;
-        Ok(match (output.value("failed"), output.value("unfinished")) {
-            (Some(why), _) => CopyResult::Failed(why.to_owned()),
-            (None, Some(_)) => CopyResult::Unfinished,
-            (None, None) => CopyResult::Complete,
+        let why = output.value("failed").unwrap_or("the copy has no result");
+        Ok(match output.value("copy") {
+            Some("complete") => CopyResult::Complete,
+            Some("unfinished") => CopyResult::Unfinished,
+            _ => CopyResult::Failed(why.to_owned()),
         })
     }
 }
