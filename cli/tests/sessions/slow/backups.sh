@@ -27,10 +27,10 @@ recover() { quorate recover --identity age.txt --agent key.pub "$@"; }
 refused 'give it as a file' recover - <shop.yaml
 refused 'quorate etcd restore' recover shop.yaml
 rm machines/*/running
-advised 'quorate etcd restore' shop.yaml 'shop.yaml --agent key.pub --no-join --yes'
+advised 'quorate etcd restore' shop.yaml 'shop.yaml --no-join --yes'
 [ -e machines/shop_own_1/running ]
 rm machines/shop_own_1/running
-advised 'quorate destroy' shop.yaml 'shop.yaml --agent key.pub --yes'
+advised 'quorate destroy' shop.yaml 'shop.yaml --yes'
 refused '--from s3://' recover without-backup.yaml
 refused 'will be recreated from the snapshot' "${last[@]}" --from "$(bucket backups)"
 refused 'will be recreated from the snapshot' recover shop.yaml

@@ -14,11 +14,11 @@ echo "{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, co
   clusters: [{name: c, cluster: {server: '$url', proxy-url: '$url'}}]}" >kubeconfig
 export HTTPS_PROXY=$url https_proxy=$url
 
-refused 'or give it the output of kubectl' quorate report --kubeconfig kubeconfig
+refused "through the proxy $url" quorate report --kubeconfig kubeconfig
 jq -s '.[0] + {items: map(.items[])}' served/api/v1/{nodes,pods} >dump.json
 says '1 node' quorate report dump.json
 
-refused "unset HTTPS_PROXY, https_proxy and \`proxy-url" quorate report --kubeconfig kubeconfig
+refused "through the proxy $url" quorate report --kubeconfig kubeconfig
 unset HTTPS_PROXY https_proxy
 edit ", proxy-url: '$url'" '' kubeconfig
 says '1 node' "${last[@]}"

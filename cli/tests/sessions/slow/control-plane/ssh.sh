@@ -14,12 +14,7 @@ done
 cd "$HOME/machines/$(<"$socket")"
 
 # The script of an upload is an argument, because the file is its input.
-if [[ $* == *'answer is_whole'* ]]; then
-  cat >uploaded
-  grep -o '/var/[^ ]*/snapshot.db' <<<"$*" >>files
-  [ -e damages ] && printf '\n1 ' || printf '\n0 '
-  exit
-fi
+[[ $* != *Q_OFFSET=* ]] || exec cat >uploaded
 
 pem() { echo "$1 $(base64 -w 0 "$HOME/pki/$2")"; }
 
@@ -27,6 +22,7 @@ step() {
   local code=0
   case $Q_STEP in
     *$'\nnames '*) sed 's/^/name /' files ;;
+    *'answer is_whole'*) [ ! -e damages ] || code=1 ;;
     *etcd_stopped*) [ ! -e running ] || code=1 ;;
     *etcd_tool*status*) echo '{"revision": 9}' ;;
     *copy*/manifests/etcd.yaml*) rm -f running ;;
@@ -40,6 +36,9 @@ job=$(cat)
 eval "$(sed '/^quorate_job() {$/,$d' <<<"$job")"
 if [ -n "${Q_STEP:-}" ]; then
   step
+elif [ -n "${Q_OFFSET+set}" ]; then
+  echo "$Q_TO" >>files
+  echo "wants offset 0"
 elif [ -n "${Q_NEWEST+set}" ]; then
   for file in $Q_FILES; do pem "$file" "${file##*.}"; done
 elif [[ $job == *client-key-data* ]]; then
