@@ -38,6 +38,9 @@ pub(crate) struct PathWatch {
     unheard: u32,
     /// Since the first answer after the last silence.
     working: Option<u32>,
+    /// One bit for each of the last 16 ticks, which is set if a ping was sent, or if a reply arrived.
+    pings: u16,
+    replies: u16,
 }
 
 impl PathWatch {
@@ -46,15 +49,19 @@ impl PathWatch {
         self.waited = self.waited.map(older);
         self.unheard = older(self.unheard);
         self.working = self.working.map(older).filter(|_| !self.is_silent());
+        self.pings <<= 1;
+        self.replies <<= 1;
     }
 
     pub(crate) fn pinged(&mut self) {
         self.waited.get_or_insert(0);
+        self.pings |= 1;
     }
 
     pub(crate) fn answered(&mut self) {
         (self.waited, self.unheard) = (None, 0);
         self.working.get_or_insert(0);
+        self.replies |= 1;
     }
 
     /// How long an answer has been missing.
@@ -68,6 +75,11 @@ impl PathWatch {
 
     pub(crate) fn is_silent(&self) -> bool {
         self.silence() >= SILENT
+    }
+
+    /// Whether some of the recent pings got a reply, but fewer than half of them.
+    pub(crate) fn is_lossy(&self) -> bool {
+        self.replies != 0 && 2 * self.replies.count_ones() < self.pings.count_ones()
     }
 
     /// Whether a missing answer calls for another ping now.

@@ -131,9 +131,16 @@ impl FailoverAgent {
     fn relay_node_for(&self, to: Ipv4Addr, silence: u32) -> Option<Ipv4Addr> {
         let own = self.settings.address;
         // All paths of such a machine lose packets, so a relay would be no better.
-        let loses_packets = |it| self.avoidance.machines.get(&it) == Some(&Symptom::Loss);
-        let is_futile = self.peers[&to].has_tunnel && (loses_packets(own) || loses_packets(to));
+        let loses_packets = |it: &Ipv4Addr| self.avoidance.machines.get(it) == Some(&Symptom::Loss);
+        let is_futile = self.peers[&to].has_tunnel && (loses_packets(&own) || loses_packets(&to));
         if is_futile || silence % (PATIENCE + ATTEMPT) < PATIENCE {
+            return None;
+        }
+        // Under heavy loss, a path is often silent by chance, but not until the second attempt.
+        let is_lossy = |(address, peer): (_, &Peer)| {
+            peer.path.is_lossy() && peer.detour.is_none() && !loses_packets(address)
+        };
+        if silence < PATIENCE + ATTEMPT && self.peers.iter().any(is_lossy) {
             return None;
         }
         let reaches_both = |hub: &Ipv4Addr| {

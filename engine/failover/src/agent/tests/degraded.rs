@@ -116,6 +116,25 @@ fn all_agents_avoid_a_degraded_provider_within_twelve_seconds() {
 }
 
 #[test]
+fn heavy_loss_at_a_provider_rarely_looks_like_a_failed_link() {
+    let starts_relay = |seed: &u64| {
+        let mut mesh = Mesh::measured(*seed);
+        mesh.degrade(loss(60), crosses_a);
+        mesh.within(120, |it| !it.has_no_detour())
+    };
+    let seeds: Vec<_> = (0..30).filter(starts_relay).collect();
+    assert!(seeds.len() <= 2, "{seeds:?}");
+}
+
+#[test]
+fn a_lossy_relay_is_better_than_a_failed_link() {
+    let mut mesh = Mesh::measured(0);
+    mesh.degrade(loss(35), |_, _| true);
+    mesh.cut(|a, b| (a, b) == (3, 4));
+    assert!(mesh.within(300, |it| it.connects(3, 4)));
+}
+
+#[test]
 fn a_provider_is_drained_first_and_returns_after_a_healthy_minute() {
     let mut mesh = Mesh::measured(0);
     mesh.degrade(LARGE, crosses_a);
