@@ -28,6 +28,7 @@ pub(crate) use route::{ControlPlaneRoute, OpenGateways};
 pub(crate) use turns::NodeTurns;
 
 use crate::addons::DryRuns;
+use crate::detached_jobs::{DetachedJobs, NodeJobs};
 use crate::etcd::{EtcdGateway, HealthySince, MemberStatus, SnapshotDir};
 use quorate_hosts::{JobOutput, JobRunner, MachineAdapter, MachineJob, SshTunnel};
 use quorate_manifest::manifest::{Manifest, Role};
@@ -55,6 +56,8 @@ const LOCAL_API: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 6443);
 /// Access to one cluster.
 pub struct ClusterAccess<R> {
     hosts: Arc<MachineAdapter<R>>,
+    /// The same adapter, for background tasks.
+    detached: Arc<dyn DetachedJobs>,
     pub(crate) manifest: Arc<Manifest>,
     pub(crate) snapshots: Option<SnapshotDir>,
     /// The most bytes that any attempt has downloaded of the snapshot before a membership change.
@@ -86,10 +89,14 @@ struct AccessCache {
 
 impl<R: JobRunner> ClusterAccess<R> {
     /// Access through these machines.
-    pub fn new(hosts: Arc<MachineAdapter<R>>, manifest: Arc<Manifest>) -> Self {
+    pub fn new(hosts: Arc<MachineAdapter<R>>, manifest: Arc<Manifest>) -> Self
+    where
+        R: 'static,
+    {
         // Fails if the process has a provider already, which is then used.
         drop(rustls::crypto::ring::default_provider().install_default());
         Self {
+            detached: Arc::<MachineAdapter<R>>::clone(&hosts),
             hosts,
             manifest,
             snapshots: None,
@@ -134,6 +141,11 @@ impl<R: JobRunner> ClusterAccess<R> {
         job: MachineJob<'_>,
     ) -> Result<JobOutput, ApiError> {
         Box::pin(self.hosts.run(machine, addresses, job)).await
+    }
+
+    /// Runs jobs on a machine without borrowing this value.
+    pub(crate) fn jobs_on(&self, machine: &ResourceId, addresses: &PublicAddresses) -> NodeJobs {
+        Arc::clone(&self.detached).on(machine.clone(), addresses.to_vec())
     }
 
     /// The status of a control plane's etcd member, whether or not it knows a leader.

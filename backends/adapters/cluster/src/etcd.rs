@@ -9,6 +9,7 @@ mod needed_keys;
 mod observe;
 mod restore;
 mod restore_progress;
+mod saved_stream;
 mod snapshot;
 mod snapshot_dir;
 mod survey;

@@ -10,6 +10,7 @@ pub mod addons;
 mod api;
 #[cfg(test)]
 mod classification_tests;
+mod detached_jobs;
 mod etcd;
 #[cfg(test)]
 mod fake;
@@ -62,7 +63,10 @@ pub struct ClusterAdapter<R = SshRunner> {
 impl<R: JobRunner> ClusterAdapter<R> {
     /// An adapter that reaches the cluster through these machines.
     #[must_use]
-    pub fn new(hosts: Arc<MachineAdapter<R>>, settings: ClusterSettings) -> Self {
+    pub fn new(hosts: Arc<MachineAdapter<R>>, settings: ClusterSettings) -> Self
+    where
+        R: 'static,
+    {
         let access = ClusterAccess::new(hosts, Arc::clone(&settings.manifest));
         let access = access.with_known(settings.known);
         Self {

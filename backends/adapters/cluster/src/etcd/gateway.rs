@@ -35,7 +35,7 @@ pub(crate) struct EtcdGateway {
     client: reqwest::Client,
     /// The member's address, which its certificate has.
     to: SocketAddrV4,
-    via: ResourceId,
+    pub(super) via: ResourceId,
     /// Kept open as long as this value.
     _tunnel: Arc<SshTunnel>,
 }

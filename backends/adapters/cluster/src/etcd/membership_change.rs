@@ -35,7 +35,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             return Ok(Reply::Done);
         }
         let attempt = self.attempt(Verb::Promote, member.id);
-        self.snapshot_before(&gateway, attempt).await?;
+        self.snapshot_before(&gateway, addresses, attempt).await?;
         match gateway.promote(member.id).await {
             Ok(()) => Ok(Reply::Done),
             Err(refusal) if is_voter(&refusal) => Ok(Reply::Done),
@@ -107,7 +107,8 @@ impl<R: JobRunner> ClusterAccess<R> {
             return Ok(Reply::Done);
         };
         let attempt = self.attempt(Verb::RemoveMember, member.id);
-        self.remove_with_snapshot(&gateway, member, attempt).await?;
+        self.remove_with_snapshot(&gateway, addresses, member, attempt)
+            .await?;
         Ok(Reply::Done)
     }
 
@@ -136,7 +137,10 @@ impl<R: JobRunner> ClusterAccess<R> {
         // The join is tried again, and each attempt leaves a member with another id.
         let attempt = ChangeAttempt::Again;
         match members.iter().find(theirs) {
-            Some(member) => self.remove_with_snapshot(&gateway, member, attempt).await,
+            Some(member) => {
+                self.remove_with_snapshot(&gateway, addresses, member, attempt)
+                    .await
+            }
             None => Ok(()),
         }
     }
@@ -144,6 +148,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     async fn remove_with_snapshot(
         &self,
         gateway: &EtcdGateway,
+        addresses: &PublicAddresses,
         member: &ListedMember,
         attempt: ChangeAttempt,
     ) -> Result<(), ApiError> {
@@ -155,7 +160,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             let message = "the only etcd member that responds is the one to be removed";
             return Err(ApiError::new(ErrorClass::Retryable, message));
         }
-        self.snapshot_before(gateway, attempt).await?;
+        self.snapshot_before(gateway, addresses, attempt).await?;
         match gateway.remove(member.id).await {
             Ok(()) => Ok(()),
             Err(refusal) if refusal.is_absent() => Ok(()),

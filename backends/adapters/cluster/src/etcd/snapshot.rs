@@ -3,12 +3,15 @@
 //!
 //! The stream has one JSON object a line, each with a piece of the database in base64. The last 32
 //! bytes are the SHA-256 of all others. The file equals that of `etcdctl snapshot save`.
-//! etcd cannot resume the stream, because each request reads a new state of the database.
+//! etcd cannot resume the stream, because each request reads a new state of the database. So the node saves
+//! the stream if it can, and the download resumes from there.
 
+use super::saved_stream::{SavedChunk, SavedStream};
 use super::snapshot_dir::{CHECKSUM_BYTES, SnapshotDir, snapshot_name};
 use super::{EtcdError, EtcdGateway, STATUS_TIMEOUT};
 use crate::ClusterAccess;
 use crate::access::PublicAddresses;
+use crate::detached_jobs::NodeJobs;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
@@ -76,7 +79,8 @@ impl<R: JobRunner> ClusterAccess<R> {
     ) -> Result<TakenSnapshot, ApiError> {
         let route = self.route(addresses, None).await?;
         let gateway = self.local_etcd(&route, addresses).await?;
-        take_snapshot(&gateway, self.cluster(), to, |_| ()).await
+        let node = self.jobs_on(&gateway.via, addresses);
+        take_snapshot(&gateway, Some(node), self.cluster(), to, |_| ()).await
     }
 
     /// Takes the snapshot before a change of membership, if there is a directory for it. Only the first
@@ -85,6 +89,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     pub(super) async fn snapshot_before(
         &self,
         gateway: &EtcdGateway,
+        addresses: &PublicAddresses,
         attempt: ChangeAttempt,
     ) -> Result<(), ApiError> {
         let Some(to) = &self.snapshots else {
@@ -98,11 +103,12 @@ impl<R: JobRunner> ClusterAccess<R> {
         if !self.background.is_running(SNAPSHOT_TASK)? {
             let (gateway, cluster, to) = (gateway.clone(), self.cluster().to_owned(), to.clone());
             let progress = Arc::clone(&self.snapshot_progress);
+            let node = self.jobs_on(&gateway.via, addresses);
             let download = async move {
                 let report = |bytes| {
                     progress.fetch_max(bytes, Ordering::Relaxed);
                 };
-                take_snapshot(&gateway, &cluster, &to, report).await?;
+                take_snapshot(&gateway, Some(node), &cluster, &to, report).await?;
                 progress.store(0, Ordering::Relaxed);
                 Ok(())
             };
@@ -160,15 +166,17 @@ impl<R: JobRunner> ClusterAccess<R> {
         let taken = async {
             let route = self.route(addresses, Some(joins)).await?;
             let gateway = self.local_etcd(&route, addresses).await?;
-            take_snapshot(&gateway, self.cluster(), to, |_| ()).await
+            // There is no time to resume this download.
+            take_snapshot(&gateway, None, self.cluster(), to, |_| ()).await
         };
         drop(tokio::time::timeout(JOIN_SNAPSHOT_TIMEOUT, Box::pin(taken)).await);
     }
 }
 
-/// `report` gets the number of bytes so far.
-async fn take_snapshot(
+/// `node` saves the stream if it can. `report` gets the number of bytes so far.
+pub(super) async fn take_snapshot(
     gateway: &EtcdGateway,
+    node: Option<NodeJobs>,
     cluster: &str,
     to: &SnapshotDir,
     report: impl Fn(u64),
@@ -186,30 +194,94 @@ async fn take_snapshot(
     let path = to
         .folder
         .join(snapshot_name(cluster, Timestamp::now(), revision));
-    let mut file = PartialFile::new(&path).map_err(|error| write_error(&path, &error))?;
-    let body = json!({});
-    let response = gateway.open("maintenance/snapshot", &body, None);
-    let response = unless_silent(response).await?;
-    let mut response = response.map_err(|e| e.api_error(false))?;
-    let mut stream = SnapshotStream::default();
-    loop {
-        let chunk = unless_silent(response.chunk()).await?;
-        let chunk = chunk.map_err(|error| gateway.transport_error(&error).api_error(false))?;
-        let Some(chunk) = chunk else { break };
-        let pieces = stream.push(&chunk).map_err(|e| e.api_error(false))?;
-        report(stream.bytes);
-        file.write(&pieces)
-            .map_err(|error| write_error(&path, &error))?;
+    let saved = match node {
+        Some(node) => SavedStream::start(node).await,
+        None => None,
+    };
+    let mut bytes = None;
+    if let Some(mut saved) = saved {
+        let result = download_saved(&mut saved, &path, &report).await;
+        saved.remove().await;
+        bytes = result?;
     }
-    stream.finish().map_err(|e| e.api_error(false))?;
-    file.finish().map_err(|error| write_error(&path, &error))?;
+    let bytes = match bytes {
+        Some(bytes) => bytes,
+        None => download_directly(gateway, &path, &report).await?,
+    };
     to.prune(cluster)
         .map_err(|error| write_error(&to.folder, &error))?;
     Ok(TakenSnapshot {
         path,
         revision,
-        bytes: stream.bytes,
+        bytes,
     })
+}
+
+/// Returns the size of the snapshot, or None if the node no longer has it.
+async fn download_saved(
+    saved: &mut SavedStream,
+    path: &Path,
+    report: &impl Fn(u64),
+) -> Result<Option<u64>, ApiError> {
+    let mut download = Download::new(path)?;
+    loop {
+        match saved.next().await? {
+            SavedChunk::Data(chunk) => report(download.push(chunk.as_bytes())?),
+            SavedChunk::End => return download.finish().map(Some),
+            SavedChunk::Gone => return Ok(None),
+        }
+    }
+}
+
+/// Returns the size of the snapshot.
+async fn download_directly(
+    gateway: &EtcdGateway,
+    path: &Path,
+    report: &impl Fn(u64),
+) -> Result<u64, ApiError> {
+    let mut download = Download::new(path)?;
+    let body = json!({});
+    let response = gateway.open("maintenance/snapshot", &body, None);
+    let response = unless_silent(response).await?;
+    let mut response = response.map_err(|e| e.api_error(false))?;
+    loop {
+        let chunk = unless_silent(response.chunk()).await?;
+        match chunk.map_err(|error| gateway.transport_error(&error).api_error(false))? {
+            Some(chunk) => report(download.push(&chunk)?),
+            None => return download.finish(),
+        }
+    }
+}
+
+/// Decodes a stream into a file. Its methods return the number of bytes in that file.
+struct Download<'a> {
+    path: &'a Path,
+    file: PartialFile,
+    stream: SnapshotStream,
+}
+
+impl<'a> Download<'a> {
+    fn new(path: &'a Path) -> Result<Self, ApiError> {
+        Ok(Self {
+            path,
+            file: PartialFile::new(path).map_err(|error| write_error(path, &error))?,
+            stream: SnapshotStream::default(),
+        })
+    }
+
+    fn push(&mut self, chunk: &[u8]) -> Result<u64, ApiError> {
+        let pieces = self.stream.push(chunk).map_err(|e| e.api_error(false))?;
+        let written = self.file.write(&pieces);
+        written.map_err(|error| write_error(self.path, &error))?;
+        Ok(self.stream.bytes)
+    }
+
+    fn finish(mut self) -> Result<u64, ApiError> {
+        self.stream.finish().map_err(|e| e.api_error(false))?;
+        let finished = self.file.finish();
+        finished.map_err(|error| write_error(self.path, &error))?;
+        Ok(self.stream.bytes)
+    }
 }
 
 async fn unless_silent<T>(read: impl Future<Output = T>) -> Result<T, ApiError> {

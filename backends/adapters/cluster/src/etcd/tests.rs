@@ -1,4 +1,5 @@
-use super::snapshot::{ChangeAttempt, SNAPSHOT_TASK};
+use super::snapshot::{ChangeAttempt, SNAPSHOT_TASK, take_snapshot};
+use crate::detached_jobs::DetachedJob;
 use crate::fake::{access, node_files};
 use crate::{ClusterAccess, ClusterAdapter, SnapshotDir};
 use base64::Engine as _;
@@ -389,7 +390,11 @@ async fn snapshot_before_a_change_continues_after_its_call_has_ended() {
     let addresses = call(Verb::Read, &control_plane(1), &known(1)).addresses;
     let route = access.route(&addresses, None).await.unwrap();
     let gateway = access.local_etcd(&route, &addresses).await.unwrap();
-    let attempt = |which| access.snapshot_before(&gateway, which).now_or_never();
+    let attempt = |which| {
+        access
+            .snapshot_before(&gateway, &addresses, which)
+            .now_or_never()
+    };
     assert_eq!(attempt(ChangeAttempt::First), None);
     assert_eq!(attempt(ChangeAttempt::Again), None);
     let limit = Instant::now() + Duration::from_secs(60);
@@ -407,11 +412,50 @@ async fn snapshot_before_a_change_continues_after_its_call_has_ended() {
         std::future::pending().await
     });
     for made_progress in [true, false] {
-        let waited = access.snapshot_before(&gateway, ChangeAttempt::First).await;
+        let waited = access
+            .snapshot_before(&gateway, &addresses, ChangeAttempt::First)
+            .await;
         let error = waited.unwrap_err();
         assert_eq!(
             (error.class, error.made_progress),
             (ErrorClass::Busy, made_progress)
         );
+    }
+}
+
+#[tokio::test]
+async fn saved_snapshot_is_verified_and_a_lost_one_is_replaced_by_etcd_s_stream() {
+    let (_api, lab) = inviting().await;
+    let access = access(&lab);
+    let addresses = call(Verb::Read, &control_plane(1), &known(1)).addresses;
+    let route = access.route(&addresses, None).await.unwrap();
+    let gateway = access.local_etcd(&route, &addresses).await.unwrap();
+    let sum = Sha256::digest([9_u8; 512]);
+    // The bytes of the node's database, its last response, and the bytes of the result. etcd itself sends 7.
+    for (byte, end, expected) in [
+        (9, "saved\n", Some(9)),
+        (9, "gone\n", Some(7)),
+        (8, "saved\n", None),
+    ] {
+        let blob = STANDARD.encode([&[byte; 512], &sum[..]].concat());
+        let data = format!("saving\n{}\n", json!({"result": {"blob": blob}}));
+        let responses = ["saving\n", &data, end, ""].map(str::to_owned);
+        let responses = Arc::new(std::sync::Mutex::new(responses.into_iter()));
+        let left = Arc::clone(&responses);
+        let node = move |_| -> DetachedJob {
+            let output = quorate_hosts::JobOutput {
+                stdout: responses.lock().unwrap().next().unwrap(),
+                stderr: String::new(),
+            };
+            Box::pin(std::future::ready(Ok(output)))
+        };
+        let folder = tempfile::tempdir().unwrap();
+        let to = SnapshotDir::new(folder.path(), 1);
+        let taken = take_snapshot(&gateway, Some(Box::new(node)), "shop", &to, |_| ()).await;
+        let first = taken.ok().map(|it| std::fs::read(it.path).unwrap()[0]);
+        assert_eq!(first, expected, "{byte}, {end}");
+        assert_eq!(left.lock().unwrap().len(), 0, "the node deletes its file");
+        let files = folder.path().read_dir().unwrap().count();
+        assert_eq!(files, usize::from(expected.is_some()));
     }
 }
