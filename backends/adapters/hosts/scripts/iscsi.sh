@@ -6,9 +6,13 @@
 if ! has iscsiadm; then
     unpack_uploaded
     # In a subshell, because `install_packages` may end the script.
-    (install_packages open-iscsi) || fail "$?" "Longhorn needs open-iscsi on every worker node, and it" \
-        "cannot be installed here: use an image that has it (iscsi-initiator-utils on Fedora and RHEL), or" \
-        "give this machine a package source"
+    (install_packages open-iscsi) || {
+        code=$?
+        [ $code != 76 ] || exit 76
+        fail $code "Longhorn needs open-iscsi on every worker node, and it" \
+            "cannot be installed here: use an image that has it (iscsi-initiator-utils on Fedora and RHEL), or" \
+            "give this machine a package source"
+    }
 fi
 modprobe -q iscsi_tcp 2>/dev/null || [ -d /sys/module/iscsi_tcp ] || fail 65 "Longhorn needs the" \
     "kernel module iscsi_tcp, which is missing: use an image with the distribution's full kernel"
@@ -22,6 +26,7 @@ if ! has mount.nfs4; then
     has rpcbind || : >"$var/rpcbind.new"
     (install_packages nfs-common) || case $? in
     75) exit 75 ;;
+    76) exit 76 ;;
     *) note "volumes with ReadWriteMany cannot be mounted here: nfs-common (nfs-utils on Fedora and" \
         "RHEL) cannot be installed" ;;
     esac

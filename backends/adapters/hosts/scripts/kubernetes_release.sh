@@ -10,8 +10,6 @@ release=$kubernetes/$Q_KUBERNETES
 uploaded_archive=$kubernetes/carried.tar
 # Downloads stay here for the next job if the file `interrupted` names their source.
 downloads=$kubernetes/downloads
-# After this time, a download reports its progress, so that the job's time limit does not end it.
-report_at=$(($(date +%s) + 300))
 
 # resumable FUNCTION COMMAND...: lets the function run a command that continues partial files in $downloads. If the
 # command fails or runs out of time after some progress, the script ends, and Quorate repeats it.
@@ -20,9 +18,8 @@ resumable() {
     shift
     echo "$Q_SOURCE $Q_FROM $Q_KUBERNETES" >"$downloads/interrupted"
     size_before=$(du -sk "$downloads" | cut -f 1)
-    seconds=$((report_at - $(date +%s)))
     status=0
-    "$runner" timeout $((seconds > 30 ? seconds : 30)) "$@" || status=$?
+    "$runner" timeout "$(download_seconds)" "$@" || status=$?
     size_after=$(du -sk "$downloads" | cut -f 1)
     if [ $status = 0 ]; then
         rm "$downloads/interrupted"
@@ -234,11 +231,11 @@ END
         has cpio || install_packages cpio
         dnf -q download --help >/dev/null 2>&1 || install_packages dnf-plugins-core
         repository=$from
-        run_package_tool dnf -q -y "--setopt=reposdir=$work" "--setopt=cachedir=$work/lists" \
-            download "--destdir=$work" "kubeadm-$Q_KUBERNETES" "kubelet-$Q_KUBERNETES" \
+        resumable run_package_tool dnf -q -y "--setopt=reposdir=$work" "--setopt=cachedir=$work/lists" \
+            download "--destdir=$downloads" "kubeadm-$Q_KUBERNETES" "kubelet-$Q_KUBERNETES" \
             "kubectl-$Q_KUBERNETES" cri-tools kubernetes-cni
         [ -z "$has_expired" ] || return 0
-        for file in "$work"/*.rpm; do
+        for file in "$downloads"/*.rpm; do
             (cd "$work/root" && rpm2cpio "$file" | cpio -idm --quiet)
         done
     else

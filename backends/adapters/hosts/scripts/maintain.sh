@@ -8,11 +8,10 @@ install_security() {
     export DEBIAN_FRONTEND=noninteractive
     # Finish an interrupted installation.
     [ -z "$(ls /var/lib/dpkg/updates 2>/dev/null)" ] || run_package_tool dpkg --configure -a || return
-    run_package_tool apt-get -q update || return
+    download_packages apt-get -q update || return
     names=$(sh -c "$list_security" | cut -d ' ' -f 1)
     [ -z "$names" ] ||
-        run_package_tool apt-get -q -y -o DPkg::Lock::Timeout=20 -o Dpkg::Options::=--force-confdef \
-            -o Dpkg::Options::=--force-confold --only-upgrade install $names
+        apt_install -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold --only-upgrade install $names
 }
 
 case $Q_DO in
@@ -25,7 +24,7 @@ install)
     code=0
     if has apt-get; then
         (install_security) || code=$?
-        [ "$code" -ne 75 ] || exit 75
+        case $code in 75 | 76) exit "$code" ;; esac
         # What apt leaves out does not count until there is a newer version of it.
         [ "$code" -ne 0 ] || sh -c "$list_security" | write_file "$refused"
         : | write_file "$lacking"

@@ -60,6 +60,48 @@ run_package_tool() {
     return "$code"
 }
 
+# After this time, a download reports its progress, so that the job's time limit does not end it.
+report_at=$(($(date +%s) + 300))
+
+# Prints how long the next download may run.
+download_seconds() {
+    seconds=$((report_at - $(date +%s)))
+    echo $((seconds > 30 ? seconds : 30))
+}
+
+# Prints the KiB that apt and dnf have downloaded, including partial files.
+cache_size() {
+    du -skc /var/cache/apt/archives /var/lib/apt/lists /var/cache/dnf /var/cache/libdnf5 2>/dev/null | tail -n 1 | cut -f 1
+}
+
+# download_packages COMMAND...: runs a package tool that only downloads, and that continues from its cache. If it fails or
+# runs out of time after some progress, the script ends, and Quorate repeats it.
+download_packages() {
+    # Some images empty the cache between attempts, so an attempt has to get further than those of the last hour.
+    record=$var/downloaded-$(echo "$*" | cksum | cut -d ' ' -f 1)
+    find "$var" -maxdepth 1 -name 'downloaded-*' -mmin +60 -exec rm -f {} +
+    size_before=$({ cache_size && cat "$record" 2>/dev/null; } | sort -n | tail -n 1)
+    status=0
+    run_package_tool timeout "$(download_seconds)" "$@" || status=$?
+    if [ $status = 0 ]; then
+        rm -f "$record"
+        return 0
+    fi
+    size_after=$(cache_size)
+    if [ "$size_after" -gt $((size_before + 64)) ]; then
+        echo "$size_after" >"$record"
+        fail 76 "downloading packages: the cache of the package manager has $((size_after / 1024)) MiB"
+    fi
+    [ $status != 124 ] || fail 1 "the download of packages makes no progress: check the machine's package sources"
+    return $status
+}
+
+# apt_install ARGUMENT...: downloads first, because only a download can be interrupted safely.
+apt_install() {
+    set -- apt-get -q -y -o DPkg::Lock::Timeout=20 "$@"
+    download_packages "$@" --download-only && run_package_tool "$@"
+}
+
 # Unpacks the uploaded packages into $uploaded/debs and $uploaded/rpms. If they are missing, it
 # requests them and ends the script, so its first call must not be in a subshell.
 uploaded=$opt/packages
@@ -106,9 +148,8 @@ install_packages() {
         [ ! -d "$uploaded/debs" ] || use_only_uploaded
         # Finish an interrupted installation.
         [ -z "$(ls /var/lib/dpkg/updates 2>/dev/null)" ] || run_package_tool dpkg --configure -a
-        run_package_tool apt-get -q update
-        run_package_tool apt-get -q -y --no-install-recommends -o DPkg::Lock::Timeout=20 \
-            ${keeps_installed:+--no-remove} install "$@"
+        download_packages apt-get -q update
+        apt_install --no-install-recommends ${keeps_installed:+--no-remove} install "$@"
     elif has dnf; then
         # shellcheck disable=SC2046 # a list of words
         set -- $(printf '%s\n' "$@" | sed 's/^iproute2$/iproute/; s/^iputils-ping$/iputils/
@@ -121,7 +162,7 @@ install_packages() {
                     fail 65 "rpms/ of \`kubernetes.packages\` has no $name: add it, with its dependencies"
             done
         else
-            run_package_tool dnf -q -y install "$@"
+            download_packages dnf -q -y --downloadonly install "$@" && run_package_tool dnf -q -y install "$@"
         fi
     elif has apk; then
         # shellcheck disable=SC2046 # a list of words

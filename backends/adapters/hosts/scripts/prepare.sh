@@ -44,7 +44,7 @@ ip -V 2>&1 | grep -q iproute2 || missing="$missing iproute2"
 # Only the packet filter needs nft, and says so without it. A machine that has all the rest may have no
 # package source.
 if [ -n "$missing" ] && ! has nft; then
-    (install_packages nftables) || true
+    (install_packages nftables) || [ $? != 76 ] || exit 76
 fi
 # Only the health checks of the mesh need ping.
 has ping || install_packages iputils-ping ||

@@ -75,7 +75,7 @@ fn iscsi_script_enables_iscsid_and_excludes_volumes_from_multipathd() {
     }
     let did = did(sandbox);
     let times = |message: &str| did.lines().filter(|line| line.contains(message)).count();
-    assert_eq!(times("install open-iscsi"), 1, "{did}");
+    assert_eq!(did.matches("install open-iscsi\n").count(), 1, "{did}");
     assert_eq!(times("--now iscsid.service"), 2, "{did}");
     assert_eq!(times("try-reload-or-restart multipathd"), 1, "{did}");
     let blacklist = fs::read_to_string(sandbox.join("multipath/quorate.conf")).unwrap();
@@ -119,7 +119,8 @@ fn iscsi_script_installs_packages_in_one_step() {
     let output = run_script(sandbox, &ALL, &script);
     assert!(output.status.success(), "{output:?}");
     let did = did(sandbox);
-    let mut installs = did.lines().filter(|line| line.contains(" install "));
+    let mut installs = (did.lines())
+        .filter(|line| line.contains(" install ") && !line.ends_with("--download-only"));
     let first = installs.next().unwrap();
     assert!(first.ends_with(" containerd open-iscsi"), "{did}");
     let optional: Vec<_> = installs.filter_map(|it| it.rsplit(' ').next()).collect();

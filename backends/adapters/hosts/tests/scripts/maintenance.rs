@@ -22,6 +22,7 @@ case " $* " in
     echo 'Inst libssl3 [3.0.11-1] (3.0.13-1 Debian-Security:12/stable-security [amd64])'
     echo 'Inst tool [1.0] (1.1 Somebody:12/stable [amd64])'
     ;;
+*" --download-only "*) ;;
 *" install "*)
     echo "$*" >>"$SANDBOX/installed"
     : >"$SANDBOX/newer"

@@ -10,6 +10,7 @@ const SCRIPT: &str = concat!(
     include_str!("../../scripts/common.sh"),
     // Nothing of this machine's own.
     "\nopt=$SANDBOX/opt\nvar=$SANDBOX/var\n",
+    "has() { [ -x \"$SANDBOX/bin/$1\" ]; }\n",
     include_str!("../../scripts/packages.sh"),
     "\ninstall_packages $WANTED\n",
 );
@@ -25,7 +26,7 @@ fn install(sandbox: &Path, wanted: &str, uploaded: &str) -> Output {
     let path = std::env::var("PATH").expect("there is a PATH");
     Command::new("sh")
         // An installation that runs on this machine meanwhile would count as an interrupted one.
-        .args(["-c", &SCRIPT.replace("/var/lib/dpkg", "$SANDBOX/dpkg")])
+        .args(["-c", &SCRIPT.replace(" /var/", " $SANDBOX/system/")])
         .envs([("WANTED", wanted), ("Q_UPLOADED", uploaded)])
         .env("PATH", format!("{}/bin:{path}", sandbox.display()))
         .env("SANDBOX", sandbox)
@@ -103,11 +104,48 @@ fn packages_script_names_what_no_repetition_or_only_patience_mends() {
     }
 }
 
+/// A package tool whose download needs three attempts, each of which runs out of time after 200 kB.
+const SLOW: &str = r#"#!/bin/sh
+cache=$SANDBOX/system/cache/$(cat "$SANDBOX/cache")
+mkdir -p "$cache"
+case " $* " in
+*" update "*) [ ! -e "$SANDBOX/cleans" ] || rm -f "$cache"/* ;;
+*" --download"*)
+    [ "$(ls "$cache" | wc -l)" -lt 2 ] || exit 0
+    [ -e "$SANDBOX/stalls" ] || head -c 200000 /dev/urandom >"$cache/$$"
+    exit 124
+    ;;
+*) echo installed >>"$SANDBOX/done" ;;
+esac
+"#;
+
+#[test]
+fn packages_script_continues_a_download_only_while_it_makes_progress() {
+    for (tool, cache, obstacle, expected) in [
+        ("apt-get", "apt/archives", "none", [76, 76, 0]),
+        ("dnf", "dnf", "none", [76, 76, 0]),
+        ("apt-get", "apt/archives", "stalls", [1, 1, 1]),
+        ("apt-get", "apt/archives", "cleans", [76, 1, 1]),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        let sandbox = folder.path();
+        shell(
+            sandbox,
+            &format!("mkdir bin opt var; touch {obstacle}; echo {cache} >cache"),
+        );
+        write_program(&sandbox.join("bin").join(tool), SLOW);
+        let codes = expected.map(|_| install(sandbox, "tool", "").status.code().unwrap());
+        assert_eq!(codes, expected, "{tool}, {obstacle}");
+        let done = fs::read_to_string(sandbox.join("done")).unwrap_or_default();
+        assert_eq!(done.lines().count(), usize::from(obstacle == "none"));
+    }
+}
+
 #[test]
 #[ignore = "needs Debian's package tools"]
 fn packages_script_uses_only_uploaded_packages() {
     if !Path::new("/usr/bin/apt-get").exists() {
-        eprintln!("SKIPPED: needs Debian's tools");
+        quorate_testing::skip("needs Debian's tools");
         return;
     }
     let folder = tempfile::tempdir().unwrap();

@@ -39,6 +39,35 @@ pub(super) fn script(sandbox: &Path, source: &str, from: &str, sum: &str) -> Com
     shell
 }
 
+/// Each attempt of dnf downloads one more package, and then runs out of time.
+#[test]
+fn download_of_rpm_packages_keeps_its_files_and_reports_progress() {
+    let folder = tempfile::tempdir().unwrap();
+    let sandbox = folder.path();
+    fs::create_dir(sandbox.join("bin")).unwrap();
+    let dnf = r#"for it; do case $it in --destdir=*) to=${it#*=} ;; esac; done
+        [ -n "$to" ] || exit 0
+        ls "$to" | grep -c rpm >>"$SANDBOX/found"
+        head -c 200000 /dev/urandom >"$to/$$.rpm"
+        exit 124"#;
+    program(&sandbox.join("bin/dnf"), dnf);
+    let script = SCRIPT.replace(
+        "\ninstall_release\n",
+        "\nhas() { [ $1 != apt-get ]; }; fetch_key() { :; }; install_release\n",
+    );
+    for _ in 0..2 {
+        let output = Command::new("sh")
+            .args(["-c", &format!("PATH=$SANDBOX/bin:$PATH\n{script}")])
+            .envs([("Q_KUBERNETES", "1.35.2"), ("Q_SOURCE", "repository")])
+            .env("Q_FROM", "http://127.0.0.1")
+            .env("SANDBOX", sandbox)
+            .output()
+            .unwrap();
+        assert_eq!(output.status.code(), Some(76), "{output:?}");
+    }
+    assert_eq!(fs::read_to_string(sandbox.join("found")).unwrap(), "0\n1\n");
+}
+
 pub(super) fn program(path: &Path, text: &str) {
     write_program(path, &format!("#!/bin/sh\n{text}"));
 }
@@ -119,7 +148,7 @@ fn release_script_gives_the_files_of_an_archive_to_root() {
 #[ignore = "needs curl"]
 fn release_script_tells_a_missing_release_from_a_blocked_address() {
     if Command::new("curl").arg("--version").output().is_err() {
-        eprintln!("SKIPPED: needs curl in the PATH");
+        quorate_testing::skip("needs curl in the PATH");
         return;
     }
     let folder = tempfile::tempdir().unwrap();
