@@ -1,6 +1,8 @@
 # shellcheck shell=bash
 # How lanes of the lab report: one line for each check, a summary, an exit code. Sourced.
 
+. ci/results/record.sh
+
 checks=0 failures=0 note=
 RED=()
 
@@ -15,6 +17,8 @@ check() {
   [ "$code" != 77 ] || { tail -1 "$LAB/check.log"; exit 77; }
   [ "$code" = 0 ] || verdict=FAILED
   printf '%-7s %6.1fs  %s%s\n' "$verdict" "$(since "$begun")" "$name" "${note:+: $note}"
+  record_event check "$name" "$verdict" "$(since "$begun")" "$note"
+  [ "${VARIANT:-}" != kubernetes ] || record_event kubernetes "$KUBERNETES"
   [ "$verdict" = ok ] && return 0
   failures=$((failures + 1))
   RED+=("$name")
@@ -40,6 +44,7 @@ since() { awk -v from="$1" -v to="$EPOCHREALTIME" 'BEGIN { print to - from }'; }
 # The last line of a lane; its code is the lane's.
 summary() {
   local name
+  record_event end
   for name in "${RED[@]}"; do printf 'FAILED  %s\n' "$name"; done
   printf '%s checks, %s failed, %s s\n' "$checks" "$failures" "$SECONDS"
   [ "$failures" = 0 ] && [ "$checks" -gt 0 ]

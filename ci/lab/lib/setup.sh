@@ -72,7 +72,9 @@ start_libvirt() { ci/lab/tools/libvirt start 9>&-; }
 
 teardown() {
   local code=$?
-  trap - EXIT INT TERM
+  trap - EXIT INT
+  # The recorder forwards SIGTERM, so one that was sent to the process group arrives twice.
+  trap : TERM
   [ "${#BACKGROUND[@]}" = 0 ] || kill "${BACKGROUND[@]}" 2>/dev/null
   latency_remove
   if [ -e "$KEPT" ]; then

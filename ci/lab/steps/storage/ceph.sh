@@ -137,7 +137,7 @@ no_loop_devices() { ! losetup --list --noheadings --output BACK-FILE | grep lab-
 ceph_steps() {
   local step
   if ceph_created; then
-    for step; do ceph_step "$step" || break; done
+    for step; do record_step "$step" ceph_step "$step" || break; done
   fi
   cluster_destroyed
   check "its loop devices are detached" within 30 no_loop_devices
