@@ -1,4 +1,4 @@
-//! The worked examples of `docs/reference/price-examples.md`: the calculated prices equal those on the page.
+//! The worked examples of `worked_prices.md`: the calculated prices equal those on the page.
 
 use quorate_manifest::manifest::load;
 use quorate_planning::data::{Currency, PlanningData};
@@ -7,7 +7,7 @@ use quorate_planning::price::{DesignPrice, MonthPrice, PriceOptions, price};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-const PAGE: &str = include_str!("../../../../docs/reference/price-examples.md");
+const PAGE: &str = include_str!("worked_prices.md");
 
 /// One example: its manifest, its files, and its table by provider and item.
 struct Example<'a> {
