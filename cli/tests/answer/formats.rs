@@ -46,7 +46,7 @@ fn every_format_names_each_workload_its_patch_and_the_unknown() {
     ] {
         has(&metrics, line);
     }
-    let manual = include_str!("../../../docs/reference/dump-metrics.md");
+    let manual = include_str!("../../../docs/guides/analysis.md");
     for name in metrics
         .lines()
         .filter_map(|it| it.strip_prefix("# TYPE ")?.strip_suffix(" gauge"))
