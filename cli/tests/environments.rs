@@ -1,11 +1,11 @@
-//! Manifests that extend others, by the whole program. The files are those that `docs/guides/environments.md` shows.
+//! Manifests that extend others, by the whole program. The files are those that `docs/guides/provisioning.md` shows.
 
 use crate::simulated_cluster::text;
 use serde_json::Value;
 use std::process::{Output, Stdio};
 use tempfile::TempDir;
 
-const PAGE: &str = include_str!("../../docs/guides/environments.md");
+const PAGE: &str = include_str!("../../docs/guides/provisioning.md");
 
 /// A folder `clusters` with each block of the page that begins with the name of a file.
 struct Environments(TempDir);
