@@ -72,6 +72,8 @@ pub(crate) use etcd::{
 pub(crate) use existing::ExistingArgs;
 pub(crate) use explain::ExplainArgs;
 pub(crate) use gate::GateArgs;
+#[cfg(all(test, feature = "live", feature = "reports"))]
+pub(crate) use help::COMMANDS;
 pub(crate) use help::{documented, is_command};
 pub(crate) use init::{InitArgs, StarterDns, StarterProvider, StarterSize};
 pub(crate) use input::{
@@ -138,8 +140,33 @@ pub(crate) struct LogArgs {
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Create a starter manifest
+    ///
+    /// Writes a small manifest that you can apply as it is, and tells you which failures the
+    /// cluster survives. It also writes `quorate.schema.json` for your editor. In a terminal, it
+    /// prompts for the values that you omit.
+    ///
+    /// With three providers, the cluster survives the loss of any one of them, as long as a
+    /// different provider hosts the DNS zone. If one of the three is `bare-metal`, your first host
+    /// is both a control plane node and a worker node.
+    ///
+    /// Without `--host-price`, the manifest assumes 50 EUR per month for an existing host and 10
+    /// EUR for a libvirt machine. These are placeholders, so enter your own cost in `monthlyPrice`.
     Init(InitArgs),
     /// Validate manifests, scenarios and DNS files
+    ///
+    /// You cannot suppress a finding, but only errors make the command fail. The warning
+    /// `cannot-be-applied` marks what you can simulate but not apply. Anything that depends on your
+    /// accounts or on local files, such as quotas and keys, is checked only by `apply` and
+    /// `providers test`.
+    ///
+    /// In a directory and its subdirectories, the command checks each `.yaml`, `.yml` and `.json`
+    /// file that has a Quorate or Claudie `apiVersion`, or that defines DNS zones. Files that a
+    /// manifest extends or reads workloads from are checked as part of that manifest. Everything
+    /// else is skipped, including hidden entries and links to directories. It is an error if
+    /// nothing is left to check.
+    ///
+    /// In a pre-commit hook, pass the directory instead of the changed files, because a partial
+    /// base file is not valid on its own.
     #[command(visible_alias = "validate", after_help = CHECK_CODES)]
     Check(CheckArgs),
     /// Describe a field of a manifest, scenario or DNS file, or a finding code
@@ -149,18 +176,40 @@ pub(crate) enum Command {
     /// Print the JSON Schema of a file format, for editors
     Schema(SchemaArgs),
     /// Show the steps that would make the cluster match the manifest
+    ///
+    /// The plan gives the reason for each step, and etcd's failure tolerance. To plan later, or on
+    /// a machine that cannot reach the clouds, save the output of `quorate status --json` and pass
+    /// it to `--observed`.
+    ///
+    /// If the plan has no steps but a provider is unreachable or rejects the credentials, the exit
+    /// code is 1.
     #[command(after_help = PLAN_CODES)]
     Plan(PlanArgs),
     #[cfg(feature = "live")]
     #[command(flatten)]
     Live(Box<LiveCommand>),
     /// Simulate a cluster's failures or run scenarios, and report what the cluster survives
+    ///
+    /// The failures are derived from a manifest, defined in a scenario, or chosen at random. With a
+    /// kubectl dump or `--live`, the command analyzes an existing cluster.
+    ///
+    /// A run is inconclusive if a fault had no target or did not have the expected effect, or if
+    /// the clients sent too few requests. A missing or invalid manifest also gives exit code 3. If
+    /// an existing cluster does not survive a required failure, the exit code is 1, even if other
+    /// verdicts are unknown.
     #[command(after_help = CHAOS_CODES)]
     Chaos(Box<ChaosArgs>),
     /// Replay one simulated run, or the decisions of real runs, and print each event
     #[command(after_help = CHAOS_CODES)]
     Replay(ReplayArgs),
     /// Report a design's capacity, availability and cost, and which failures it survives
+    ///
+    /// With a kubectl dump or `--live`, the command reports how each failure would affect an
+    /// existing cluster. If you also pass `--survive` or `--rto`, it uses exit codes 1 and 3 as
+    /// `quorate chaos` does.
+    ///
+    /// For a manifest, the exit code is 1 if the input has errors, an objective is not met, or a
+    /// change is refused or does not finish.
     #[cfg(feature = "reports")]
     Report(Box<ReportArgs>),
     /// Show, check and update the data that reports use: prices, outages and estimates

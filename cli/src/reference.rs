@@ -2,6 +2,8 @@
 
 mod advice;
 mod codes;
+#[cfg(feature = "reports")]
+mod commands;
 mod faults;
 mod fields;
 mod metrics;
@@ -32,17 +34,19 @@ pub(crate) fn assert_page(name: &str, text: &str) {
     );
 }
 
-/// A row of a table. Outside of code, Markdown would take `<` for HTML and `*` for emphasis.
+/// Outside of code, Markdown would take `<` for HTML and `*` for emphasis.
+fn escaped(text: &str) -> String {
+    let parts = text.split('`').enumerate().map(|(at, part)| match at % 2 {
+        0 => part.replace('<', "&lt;").replace('*', "\\*"),
+        _ => part.to_owned(),
+    });
+    parts.collect::<Vec<_>>().join("`")
+}
+
+/// A row of a table.
 pub(crate) fn row(cells: &[&str]) -> String {
-    let escaped = |cell: &&str| {
-        let parts = cell.split('`').enumerate().map(|(at, part)| match at % 2 {
-            0 => part.replace('<', "&lt;").replace('*', "\\*"),
-            _ => part.to_owned(),
-        });
-        let text = parts.collect::<Vec<_>>().join("`");
-        text.replace('|', "\\|").replace('\n', "<br>")
-    };
-    let cells: Vec<String> = cells.iter().map(escaped).collect();
+    let cell = |text: &&str| escaped(text).replace('|', "\\|").replace('\n', "<br>");
+    let cells: Vec<String> = cells.iter().map(cell).collect();
     format!("| {} |\n", cells.join(" | "))
 }
 
@@ -91,7 +95,7 @@ fn page_of_scenarios_is_current() {
 fn page_of_dns_files_is_current() {
     let head = "# DNS file reference\n\nThis page lists the fields of a DNS file, the YAML or JSON configuration for \
         `quorate dns serve --config FILE`.\nTo validate the file, run `quorate check FILE`. For setup steps, \
-        see the [name server guide](../guides/name-servers.md).\nTo look up a field in your terminal, run a \
+        see the [load balancer and DNS guide](../guides/load-balancers.md).\nTo look up a field in your terminal, run a \
         command such as `quorate explain dns.zones`.\n";
     let fields = fields::sections("dns", &format_of("dns"));
     assert_page("dns.md", &format!("{head}{fields}"));

@@ -6,8 +6,7 @@ use quorate_chaos::swarm::SwarmSeed;
 use std::path::PathBuf;
 
 // The world in which a scenario runs: only models, or the real name server with load balancers and
-// clients in a simulated network. These have no doc comments, because clap would then print the
-// long form of the help.
+// clients in a simulated network. The help of `--world` describes the values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ScenarioWorld {
     Model,
@@ -51,7 +50,7 @@ pub(crate) struct ChaosArgs {
     )]
     #[cfg_attr(feature = "reports", arg(conflicts_with_all = ["advice", "write_advice", "base"]))]
     pub(crate) migration: bool,
-    /// Name of the cluster, if a manifest describes several
+    /// Name of the cluster, if the file describes several
     #[arg(long, value_name = "NAME")]
     pub(crate) cluster: Option<String>,
     /// Simulate everything (`model`), or run the real name server in a simulated network (`wire`)
@@ -136,7 +135,7 @@ pub(crate) struct ReplayArgs {
     /// The failure to replay from the manifest's standard suite
     #[arg(long, value_name = "NAME", requires = "file")]
     pub(crate) failure: Option<String>,
-    /// Name of the cluster, if the manifest describes several
+    /// Name of the cluster, if the file describes several
     #[arg(long, value_name = "NAME", requires = "file")]
     pub(crate) cluster: Option<String>,
     /// The value of `--world` in the `quorate chaos` run

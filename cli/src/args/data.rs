@@ -32,7 +32,7 @@ pub(crate) struct DataRefreshArgs {
     /// The manifest
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
-    /// Name of the cluster, if a file describes several
+    /// Name of the cluster, if the file describes several
     #[arg(long, value_name = "NAME")]
     pub(crate) cluster: Option<String>,
     /// The directory with your tables; it is created if it is missing

@@ -7,7 +7,7 @@ use quorate_pages::terminal::wrapped;
 use std::fmt::Write as _;
 
 /// All commands of a complete build, under their headings.
-const COMMANDS: [(&str, &str); 7] = [
+pub(crate) const COMMANDS: [(&str, &str); 7] = [
     (
         "Get started",
         "init explain examples completions man version",

@@ -6,8 +6,7 @@ use quorate_manifest::units::Money;
 use std::path::PathBuf;
 
 // Where a starter manifest gets machines: the types that `quorate apply` can build on, except OpenStack,
-// where each installation has its own names. These have no doc comments, because clap would then print the
-// long form of the help.
+// where each installation has its own names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum StarterProvider {
     Hetzner,

@@ -8,7 +8,7 @@ pub(crate) struct CheckArgs {
     /// Manifests, scenarios, DNS files, Claudie InputManifests, or directories that contain them; `-` reads from stdin
     #[arg(required = true, value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
-    /// Name of the cluster, if a file describes several
+    /// Name of the cluster, if the file describes several
     #[arg(long, value_name = "NAME")]
     pub(crate) cluster: Option<String>,
     /// Use round-trip times from DIR/rtt.csv, written by `quorate measure rtt`

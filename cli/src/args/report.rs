@@ -71,7 +71,7 @@ pub(crate) struct ReportArgs {
     /// The seed for the random number generator; for a kubectl dump, the first of five
     #[arg(long, value_name = "S", default_value_t = 1)]
     pub(crate) seed: u64,
-    /// Name of the cluster, if a file describes several
+    /// Name of the cluster, if the file describes several
     #[arg(long, value_name = "NAME")]
     pub(crate) cluster: Option<String>,
     /// Do not show progress

@@ -72,7 +72,7 @@ fn page_of_faults_is_current() {
     let mut text = format!(
         "# Fault reference\n\nThis page lists the [faults](glossary.md) that you can add under `faults` in a \
         phase of a [scenario](../guides/scenarios.md).\nThe examples use the manifest \
-        [`maintained.yaml`](../../{MANIFEST}).\n{}",
+        `{MANIFEST}`.\n{}",
         table_head(&["Fault", "Description and example"])
     );
     for verb in std::mem::take(&mut below(&mut faults, "do").values) {
