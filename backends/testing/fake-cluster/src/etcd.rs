@@ -4,27 +4,10 @@ use quorate_model::resource::ResourceId;
 use std::fs;
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
-
-/// Whether programs are there; says so where not.
-fn installed(programs: &[&str]) -> bool {
-    let there = |program: &&str| {
-        let mut asked = Command::new(program);
-        let asked = asked
-            .arg("version")
-            .stdout(Stdio::null())
-            .stderr(Stdio::null());
-        asked.status().is_ok()
-    };
-    let all = programs.iter().all(there);
-    if !all {
-        eprintln!("SKIPPED: apt-get install etcd-server etcd-client openssl");
-    }
-    all
-}
 
 /// A certificate authority, and one certificate for all members and clients.
 pub struct TestPki {
@@ -32,44 +15,20 @@ pub struct TestPki {
 }
 
 impl TestPki {
-    /// Whether one can be made; says so where not.
-    pub fn is_available() -> bool {
-        installed(&["openssl"])
-    }
-
-    /// Creates both with `openssl`. The certificate is also valid for these addresses.
+    /// Creates both. The certificate is also valid for these addresses.
     pub fn new(addresses: &[Ipv4Addr]) -> Self {
         let folder = tempfile::Builder::new()
             .prefix("quorate-pki-")
             .tempdir()
             .unwrap();
-        let names = addresses
-            .iter()
-            .map(|at| format!(",IP:{at}"))
-            .collect::<String>();
-        let extensions = format!(
-            "subjectAltName=DNS:kubernetes,DNS:localhost,IP:127.0.0.1{names}\n\
-             extendedKeyUsage=serverAuth,clientAuth\n"
-        );
-        fs::write(folder.path().join("ext"), extensions).unwrap();
-        let script = "set -e
-            openssl ecparam -genkey -name prime256v1 -noout | openssl pkcs8 -topk8 -nocrypt >ca.key
-            openssl req -x509 -new -key ca.key -subj /CN=ca -days 2 -out ca.crt
-            openssl ecparam -genkey -name prime256v1 -noout | openssl pkcs8 -topk8 -nocrypt \
-                >node.key
-            openssl req -new -key node.key -subj /O=system:masters/CN=node -out node.csr
-            openssl x509 -req -in node.csr -CA ca.crt -CAkey ca.key -CAcreateserial -days 2 \
-                -extfile ext -out node.crt";
-        let made = Command::new("sh")
-            .args(["-c", script])
-            .current_dir(folder.path())
-            .output()
-            .expect("there is a shell");
-        assert!(
-            made.status.success(),
-            "{}",
-            String::from_utf8_lossy(&made.stderr)
-        );
+        let issued = quorate_testing::certificates::issue(addresses);
+        for (file, text) in [
+            ("ca.crt", issued.authority),
+            ("node.crt", issued.certificate),
+            ("node.key", issued.key),
+        ] {
+            fs::write(folder.path().join(file), text).unwrap();
+        }
         Self { folder }
     }
 
@@ -115,9 +74,14 @@ fn reserve_network() -> ((u8, u8), TcpListener) {
 }
 
 impl TestEtcd {
-    /// Whether etcd and openssl are there; says so where not.
+    /// Whether etcd is installed. If not, the test is reported as skipped.
     pub fn is_available() -> bool {
-        installed(&["etcd", "etcdctl", "openssl"])
+        let runs = |program| Command::new(program).arg("version").output().is_ok();
+        let installed = runs("etcd") && runs("etcdctl");
+        if !installed {
+            quorate_testing::skip("needs etcd: apt-get install etcd-server etcd-client");
+        }
+        installed
     }
 
     /// Starts a cluster with the members `shop-cp-1` to `shop-cp-N`.

@@ -28,7 +28,7 @@ impl Discovery {
     /// Reads a document, which may be compressed; none and a message without `$QUORATE_SPECS`.
     pub fn open(file: &str) -> Option<Self> {
         let Some(folder) = std::env::var_os("QUORATE_SPECS") else {
-            eprintln!("SKIPPED: set QUORATE_SPECS to the folder of the vendors' contract files");
+            crate::skip(crate::NO_SPECS);
             return None;
         };
         let document = read(&PathBuf::from(folder).join("google").join(file));

@@ -1,9 +1,11 @@
 //! What tests of several crates need from the machine they run on: programs that stand in for
-//! others, addresses that no other test uses, and time.
+//! others, addresses that no other test uses, time, and a way to report what is missing.
 //!
 //! It depends on no other crate of Quorate, so every crate's tests can use it. The feature `vendor-apis` adds an
-//! HTTP server, and checks against the vendors' API descriptions.
+//! HTTP server, and checks against the vendors' API descriptions. The feature `certificates` adds certificates.
 
+#[cfg(feature = "certificates")]
+pub mod certificates;
 #[cfg(feature = "vendor-apis")]
 pub mod discovery;
 #[cfg(feature = "vendor-apis")]
@@ -12,11 +14,16 @@ pub mod fake_server;
 pub mod nova;
 #[cfg(feature = "vendor-apis")]
 pub mod openapi;
+mod skips;
+
+pub use skips::{NO_SPECS, skip, skip_outside};
 
 use std::ffi::OsStr;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::Path;
-use std::process::Command;
+use std::process::{Child, Command};
+use std::sync::mpsc;
+use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 /// An RSA private key in PEM format that protects nothing.
@@ -107,13 +114,82 @@ impl Loopback {
 /// # Panics
 /// If it does not hold within three minutes.
 pub fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
-    let begun = Instant::now();
+    let deadline = Deadline::start(what);
     while !holds() {
-        assert!(
-            begun.elapsed() < TIMEOUT,
-            "after three minutes, not yet: {what}"
-        );
+        deadline.check();
         std::thread::sleep(Duration::from_millis(20));
+    }
+}
+
+/// The limit of a blocking wait for a child process or its output. Unless it is dropped within three minutes,
+/// it kills the process, which ends the wait, and the test fails.
+#[derive(Debug)]
+#[must_use = "it watches only until it is dropped"]
+pub struct Watchdog {
+    dropped: mpsc::Sender<()>,
+    has_killed: Option<JoinHandle<bool>>,
+}
+
+impl Watchdog {
+    /// Starts to watch a process.
+    pub fn start(child: &Child) -> Self {
+        Self::with_timeout(child, TIMEOUT)
+    }
+
+    fn with_timeout(child: &Child, timeout: Duration) -> Self {
+        let kill = format!("kill -s KILL {}", child.id());
+        let (dropped, receiver) = mpsc::channel();
+        let has_killed = Some(std::thread::spawn(move || {
+            let is_late = receiver.recv_timeout(timeout).is_err();
+            if is_late {
+                drop(Command::new("sh").args(["-c", &kill]).status());
+            }
+            is_late
+        }));
+        Self {
+            dropped,
+            has_killed,
+        }
+    }
+}
+
+impl Drop for Watchdog {
+    fn drop(&mut self) {
+        // After the timeout nobody listens.
+        let _ = self.dropped.send(());
+        let thread = self.has_killed.take();
+        let has_killed = thread.is_some_and(|it| it.join().unwrap_or(true));
+        assert!(
+            !has_killed || std::thread::panicking(),
+            "a process was killed because the test waited too long for it"
+        );
+    }
+}
+
+/// The limit of a loop that cannot use [`wait_until`], such as an asynchronous one.
+#[derive(Debug)]
+pub struct Deadline<'a> {
+    what: &'a str,
+    begun: Instant,
+}
+
+impl<'a> Deadline<'a> {
+    /// Starts to wait. `what` names the condition.
+    #[must_use]
+    pub fn start(what: &'a str) -> Self {
+        let begun = Instant::now();
+        Self { what, begun }
+    }
+
+    /// Ends the test if it has waited too long.
+    ///
+    /// # Panics
+    /// After three minutes.
+    #[track_caller]
+    pub fn check(&self) {
+        let Self { what, begun } = self;
+        let in_time = begun.elapsed() < TIMEOUT;
+        assert!(in_time, "after three minutes, not yet: {what}");
     }
 }
 
@@ -141,6 +217,14 @@ mod tests {
             running.store(false, std::sync::atomic::Ordering::Relaxed);
         });
         std::fs::remove_dir_all(folder).unwrap();
+    }
+
+    #[test]
+    #[should_panic(expected = "waited too long")]
+    fn watchdog_ends_a_wait_and_fails_the_test() {
+        let mut child = Command::new("sleep").arg("600").spawn().unwrap();
+        let _watchdog = Watchdog::with_timeout(&child, Duration::from_millis(10));
+        assert_eq!(child.wait().unwrap().code(), None);
     }
 
     #[test]

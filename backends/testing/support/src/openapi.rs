@@ -12,9 +12,7 @@ use std::path::{Path, PathBuf};
 pub fn specs_folder(vendor: &str) -> Option<PathBuf> {
     let folder = std::env::var_os("QUORATE_SPECS");
     if folder.is_none() {
-        eprintln!(
-            "SKIPPED: set QUORATE_SPECS to the folder of the vendors' contract files, with {vendor}"
-        );
+        crate::skip(crate::NO_SPECS);
     }
     Some(PathBuf::from(folder?).join(vendor))
 }

@@ -38,7 +38,7 @@ fn known(machines: &[ResourceId]) -> Vec<(ResourceId, Ipv4Addr)> {
 }
 
 #[tokio::test]
-#[ignore = "needs etcd and openssl"]
+#[ignore = "needs etcd"]
 async fn route_is_cached_and_replaced_when_it_fails() {
     if !TestEtcd::is_available() {
         return;
@@ -102,7 +102,7 @@ async fn route_is_cached_and_replaced_when_it_fails() {
 }
 
 #[tokio::test]
-#[ignore = "needs etcd and openssl"]
+#[ignore = "needs etcd"]
 async fn route_uses_a_control_plane_missing_from_the_manifest() {
     if !TestEtcd::is_available() {
         return;
@@ -176,11 +176,7 @@ fn no_control_plane_is_auth_only_when_all_logins_fail() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn degraded_control_plane_node_is_the_last_choice() {
-    if !quorate_fake_cluster::TestPki::is_available() {
-        return;
-    }
     let pki = quorate_fake_cluster::TestPki::new(&[]);
     let api = FakeApi::serve(&pki).await;
     let member = serde_json::json!({"header": {"member_id": "7"}, "leader": "7"});

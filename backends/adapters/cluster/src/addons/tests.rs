@@ -4,7 +4,7 @@ mod workloads;
 use super::*;
 use crate::fake::{access, serve_api};
 use quorate_fake_cluster::{
-    FakeApi, FakeMachines, TestEtcd, TestPki, call, control_plane, credentials, manifest,
+    FakeApi, FakeMachines, TestEtcd, call, control_plane, credentials, manifest,
 };
 use quorate_manifest::manifest::{
     CniName, DataSet, Domain, Manifest, Mtu, Preference, ProviderKind, Spread, Storage,
@@ -222,11 +222,7 @@ fn cilium_reaches_the_api_through_the_proxy_of_its_node() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn cilium_keeps_the_installed_address_pool() {
-    if !TestPki::is_available() {
-        return;
-    }
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), CILIUM).unwrap();
     let mut manifest = with_network(Mtu::Auto, Mtu::Auto);
@@ -491,7 +487,7 @@ fn workplace_sets_the_storage_label_to_the_spread_domain() {
 }
 
 #[tokio::test]
-#[ignore = "needs etcd and openssl"]
+#[ignore = "needs etcd"]
 async fn apply_objects_writes_the_storage_mark() {
     if !TestEtcd::is_available() {
         return;

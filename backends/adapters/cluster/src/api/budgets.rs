@@ -158,7 +158,7 @@ fn selects(budget: &PodDisruptionBudget, (key, value): (&str, &str)) -> bool {
 mod tests {
     use super::*;
     use crate::fake::serve_api;
-    use quorate_fake_cluster::{TestPki, control_plane, manifest};
+    use quorate_fake_cluster::{control_plane, manifest};
     use quorate_manifest::manifest::Manifest;
     use serde_json::{Value, json};
     use std::net::Ipv4Addr;
@@ -244,11 +244,7 @@ mod tests {
     }
 
     #[tokio::test]
-    #[ignore = "needs openssl"]
     async fn budgets_come_from_all_namespaces() {
-        if !TestPki::is_available() {
-            return;
-        }
         let (api, access) = serve_api(Manifest::clone(&manifest())).await;
         let addresses = [(control_plane(1), Ipv4Addr::new(192, 0, 2, 1))];
         let client = access.api(&addresses).await.unwrap();

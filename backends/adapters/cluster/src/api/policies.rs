@@ -68,17 +68,13 @@ pub(super) fn unenforced(
 mod tests {
     use crate::api::Scope;
     use crate::fake::serve_api;
-    use quorate_fake_cluster::{TestPki, call, control_plane, manifest};
+    use quorate_fake_cluster::{call, control_plane, manifest};
     use quorate_manifest::manifest::Manifest;
     use quorate_model::call::Verb;
     use serde_json::json;
 
     #[tokio::test]
-    #[ignore = "needs openssl"]
     async fn policy_is_unenforced_until_each_node_has_a_ready_enforcer() {
-        if !TestPki::is_available() {
-            return;
-        }
         let (api, access) = serve_api(Manifest::clone(&manifest())).await;
         let look = call(Verb::Read, &control_plane(1), &[control_plane(1)]);
         let observed = async || {

@@ -72,16 +72,12 @@ impl<R: JobRunner> ClusterAccess<R> {
 mod tests {
     use super::*;
     use crate::fake::serve_api;
-    use quorate_fake_cluster::{TestPki, control_plane, manifest};
+    use quorate_fake_cluster::{control_plane, manifest};
     use quorate_manifest::manifest::Manifest;
     use std::net::Ipv4Addr;
 
     #[tokio::test]
-    #[ignore = "needs openssl"]
     async fn node_takes_pods_again_after_its_reboot() {
-        if !TestPki::is_available() {
-            return;
-        }
         let (api, access) = serve_api(Manifest::clone(&manifest())).await;
         let addresses = [(control_plane(1), Ipv4Addr::new(192, 0, 2, 1))];
         let (worker, path) = (ResourceId::new("shop/w/1"), "/api/v1/nodes/shop-w-1");

@@ -61,11 +61,7 @@ mod tests {
     use std::net::Ipv4Addr;
 
     #[tokio::test]
-    #[ignore = "needs openssl"]
     async fn workload_without_ready_replicas_in_its_status_has_none() {
-        if !quorate_fake_cluster::TestPki::is_available() {
-            return;
-        }
         let (api, access) = serve_api((*manifest()).clone()).await;
         for (kind, name, status) in [
             (

@@ -78,17 +78,13 @@ fn obstacle(node: Option<&Node>) -> Option<String> {
 mod tests {
     use super::*;
     use crate::fake::serve_api;
-    use quorate_fake_cluster::{TestPki, control_plane, manifest};
+    use quorate_fake_cluster::{control_plane, manifest};
     use quorate_manifest::manifest::{CniName, Manifest};
     use serde_json::json;
     use std::net::Ipv4Addr;
 
     #[tokio::test]
-    #[ignore = "needs openssl"]
     async fn new_worker_waits_for_the_installed_plugin() {
-        if !TestPki::is_available() {
-            return;
-        }
         let mut manifest = Manifest::clone(&manifest());
         manifest.spec.kubernetes.as_mut().unwrap().cni.name = CniName::Cilium;
         let (api, access) = serve_api(manifest).await;

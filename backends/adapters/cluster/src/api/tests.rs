@@ -36,7 +36,7 @@ async fn start_lab() -> (
 }
 
 #[tokio::test]
-#[ignore = "needs etcd and openssl"]
+#[ignore = "needs etcd"]
 async fn drain_evicts_pods_in_rounds() {
     if !TestEtcd::is_available() {
         return;
@@ -101,7 +101,7 @@ async fn drain_evicts_pods_in_rounds() {
 }
 
 #[tokio::test]
-#[ignore = "needs etcd and openssl"]
+#[ignore = "needs etcd"]
 async fn drain_does_not_wait_for_pods_of_a_silent_node() {
     if !TestEtcd::is_available() {
         return;
@@ -118,7 +118,7 @@ async fn drain_does_not_wait_for_pods_of_a_silent_node() {
 }
 
 #[tokio::test]
-#[ignore = "needs etcd and openssl"]
+#[ignore = "needs etcd"]
 async fn pods_are_spread_again_after_a_drain() {
     if !TestEtcd::is_available() {
         return;
@@ -149,7 +149,7 @@ async fn pods_are_spread_again_after_a_drain() {
 }
 
 #[tokio::test]
-#[ignore = "needs etcd and openssl"]
+#[ignore = "needs etcd"]
 async fn node_is_labelled_and_deleted() {
     if !TestEtcd::is_available() {
         return;
@@ -202,7 +202,7 @@ async fn node_is_labelled_and_deleted() {
 }
 
 #[tokio::test]
-#[ignore = "needs etcd and openssl"]
+#[ignore = "needs etcd"]
 async fn delete_token_removes_only_that_token() {
     if !TestEtcd::is_available() {
         return;

@@ -88,7 +88,7 @@ fn member(view: &ClusterView, number: u32) -> &MemberView {
 }
 
 #[tokio::test]
-#[ignore = "needs etcd and openssl"]
+#[ignore = "needs etcd"]
 async fn observe_reports_member_health_and_leader() {
     if !TestEtcd::is_available() {
         return;
@@ -146,7 +146,7 @@ async fn observe_reports_member_health_and_leader() {
 }
 
 #[tokio::test]
-#[ignore = "needs etcd and openssl"]
+#[ignore = "needs etcd"]
 async fn membership_changes_are_idempotent() {
     if !TestEtcd::is_available() {
         return;
@@ -254,11 +254,7 @@ async fn inviting() -> (FakeApi, Arc<FakeMachines>) {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn join_takes_a_snapshot_and_continues_without_one() {
-    if !TestPki::is_available() {
-        return;
-    }
     let (_api, lab) = inviting().await;
     let spec = ResourceSpec::EtcdMember {
         address: Ipv4Addr::new(10, 88, 0, 2),
@@ -296,7 +292,7 @@ async fn join_takes_a_snapshot_and_continues_without_one() {
 }
 
 #[tokio::test]
-#[ignore = "needs etcd and openssl"]
+#[ignore = "needs etcd"]
 async fn remove_member_returns_etcd_s_refusal() {
     if !TestEtcd::is_available() {
         return;
@@ -324,7 +320,7 @@ async fn remove_member_returns_etcd_s_refusal() {
 }
 
 #[tokio::test]
-#[ignore = "needs etcd and openssl"]
+#[ignore = "needs etcd"]
 async fn remove_voteless_clears_an_interrupted_join() {
     if !TestEtcd::is_available() {
         return;
@@ -378,11 +374,7 @@ async fn remove_voteless_clears_an_interrupted_join() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn snapshot_before_a_change_continues_after_its_call_has_ended() {
-    if !TestPki::is_available() {
-        return;
-    }
     let (_api, lab) = inviting().await;
     let folder = tempfile::tempdir().unwrap();
     let kept = SnapshotDir::new(folder.path(), 14);

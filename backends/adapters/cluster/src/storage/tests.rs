@@ -12,7 +12,7 @@ use super::*;
 use crate::api::Scope;
 use crate::fake::serve_api;
 use quorate_fake_cluster::{
-    FakeApi, FakeRunner, TestPki, call, control_plane, manifest, merge as merge_json,
+    FakeApi, FakeRunner, call, control_plane, manifest, merge as merge_json,
 };
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::VolumeView;
@@ -30,14 +30,11 @@ struct Lab {
 type Change = fn(&Lab);
 
 impl Lab {
-    async fn start() -> Option<Self> {
+    async fn start() -> Self {
         Self::with(Manifest::clone(&manifest())).await
     }
 
-    async fn with(manifest: Manifest) -> Option<Self> {
-        if !TestPki::is_available() {
-            return None;
-        }
+    async fn with(manifest: Manifest) -> Self {
         let (api, access) = serve_api(manifest).await;
         let plane = json!({"node-role.kubernetes.io/control-plane": ""});
         api.node("shop-cp-1", "10.88.0.1", plane);
@@ -50,7 +47,7 @@ impl Lab {
             "/api/v1/nodes/shop-cp-1",
             json!({"spec": {"taints": [taint]}}),
         );
-        Some(lab)
+        lab
     }
 
     async fn try_data(&self) -> Result<DataView, ApiError> {
@@ -160,11 +157,8 @@ fn storage_nodes(data: &DataView) -> Vec<ResourceId> {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn cluster_without_storage_has_no_data_after_one_round_of_requests() {
-    let Some(lab) = Lab::start().await else {
-        return;
-    };
+    let lab = Lab::start().await;
     assert_eq!(lab.data().await, DataView::default());
     let asked = lab.api.store.lock().unwrap().asked.clone();
     let custom = (asked.iter()).filter(|it| it.contains(".io/") && !it.contains(".k8s.io/"));
@@ -172,11 +166,8 @@ async fn cluster_without_storage_has_no_data_after_one_round_of_requests() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn observation_of_data_fails_without_the_list_of_volumes() {
-    let Some(lab) = Lab::start().await else {
-        return;
-    };
+    let lab = Lab::start().await;
     lab.api.store.lock().unwrap().broken = vec!["persistentvolumes"];
     let error = lab.try_data().await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Retryable);
@@ -186,15 +177,12 @@ async fn observation_of_data_fails_without_the_list_of_volumes() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn storage_that_cannot_be_listed_may_be_on_any_worker() {
     for (group, kind) in [
         ("longhorn.io", "replicas"),
         ("ceph.rook.io", "cephclusters"),
     ] {
-        let Some(lab) = Lab::start().await else {
-            return;
-        };
+        let lab = Lab::start().await;
         lab.api.store.lock().unwrap().groups = vec![group];
         lab.api.store.lock().unwrap().broken = vec![kind];
         let data = lab.data().await;
@@ -208,11 +196,8 @@ async fn storage_that_cannot_be_listed_may_be_on_any_worker() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn both_systems_are_guarded_if_both_are_installed() {
-    let Some(lab) = Lab::start().await else {
-        return;
-    };
+    let lab = Lab::start().await;
     lab.install_longhorn();
     lab.install_ceph();
     let data = lab.data().await;

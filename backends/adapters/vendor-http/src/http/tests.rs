@@ -31,7 +31,9 @@ pub(super) fn client_at(endpoint: &str) -> ApiClient {
 /// Lets the client's time pass after each of two requests has arrived.
 async fn let_two_time_out(fake: &FakeHttpServer) {
     for arrived in 1..=2 {
+        let deadline = quorate_testing::Deadline::start("the request arrives");
         while fake.requests().len() < arrived {
+            deadline.check();
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
         tokio::time::pause();

@@ -3,7 +3,6 @@
 //! `QUORATE_NODES=1000` sets the number of its nodes; with `--nocapture` the test prints how long each part takes.
 
 use super::{observe, serve};
-use quorate_fake_cluster::TestPki;
 use quorate_fake_cluster::large::{PODS_OF_NODE, PODS_OF_WORKLOAD, fill};
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{MissingIdentity, PodsView};
@@ -30,11 +29,7 @@ fn with_workers(size: &Value) -> Arc<Manifest> {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn check_of_a_large_cluster_sees_all_pods() {
-    if !TestPki::is_available() {
-        return;
-    }
     let nodes = std::env::var("QUORATE_NODES").map_or(30, |it| it.parse().unwrap());
     let (api, adapter) = serve().await;
     fill(&api, nodes);

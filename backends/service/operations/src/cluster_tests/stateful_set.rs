@@ -1,7 +1,7 @@
 //! The data guard and a StatefulSet on local volumes. Replica N of `db` is on worker N, and worker 4 is empty.
 
 use super::{observe, serve};
-use quorate_fake_cluster::{FakeApi, TestPki, merge};
+use quorate_fake_cluster::{FakeApi, merge};
 use quorate_manifest::manifest::VolumeConsent;
 use quorate_model::call::ClusterView;
 use quorate_model::resource::ResourceId;
@@ -71,12 +71,8 @@ fn add_replica(api: &FakeApi, number: u32) {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn advice_to_annotate_a_stateful_set_lets_its_replica_move() {
     const NEEDED: &str = "quorate.dev/replicas-needed";
-    if !TestPki::is_available() {
-        return;
-    }
     let (api, adapter) = serve().await;
     add_stateful_set(&api);
     // What the data guard says to the removal of worker 2.

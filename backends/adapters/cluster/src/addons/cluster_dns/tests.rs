@@ -1,6 +1,6 @@
 use super::*;
 use crate::fake::serve_api;
-use quorate_fake_cluster::{TestPki, control_plane, manifest};
+use quorate_fake_cluster::{control_plane, manifest};
 use quorate_manifest::manifest::Manifest;
 use std::net::Ipv4Addr;
 
@@ -80,11 +80,7 @@ fn dns_machines_have_a_ready_pod() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn coredns_moves_to_all_nodes_and_stays_there() {
-    if !TestPki::is_available() {
-        return;
-    }
     let mut manifest = Manifest::clone(&manifest());
     manifest.spec.kubernetes.as_mut().unwrap().version = "1.36.3".to_owned();
     let (api, access) = serve_api(manifest).await;
@@ -112,7 +108,9 @@ async fn coredns_moves_to_all_nodes_and_stays_there() {
     assert_eq!(on_each_node().await, Some(false));
     // The old pods stay until a new one is ready.
     let start = async {
+        let deadline = quorate_testing::Deadline::start("the DaemonSet exists");
         while api.get(DAEMON_SET).is_none() {
+            deadline.check();
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
         assert_eq!(api.get(DEPLOYMENT).unwrap()["spec"]["replicas"], 2);

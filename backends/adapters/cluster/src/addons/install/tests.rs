@@ -2,7 +2,7 @@ use super::*;
 use crate::addons::addon_mark::observe_addons;
 use crate::addons::helm_history::{STARTED, encoded};
 use crate::fake::serve_api;
-use quorate_fake_cluster::{FakeApi, FakeRunner, TestPki, control_plane, manifest};
+use quorate_fake_cluster::{FakeApi, FakeRunner, control_plane, manifest};
 use quorate_manifest::manifest::{AddonFile, AddonFiles, HelmChart, Manifest};
 use quorate_model::call::AddonView;
 use quorate_model::resource::{AddonSpec, ResourceId, ResourceSpec};
@@ -68,7 +68,9 @@ impl Fixture {
             deletes: &[],
             wait: READY_POLL,
         };
+        let deadline = quorate_testing::Deadline::start("the add-on is applied");
         loop {
+            deadline.check();
             match self.access.install_addon(&call).await {
                 Err(error) if error.detail.contains("still being applied") => {}
                 other => return other,
@@ -138,11 +140,7 @@ impl Fixture {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn an_addon_is_applied_once_and_counts_only_when_it_is_ready() {
-    if !TestPki::is_available() {
-        return;
-    }
     let (mut it, job) = (Fixture::new().await, object("batch/v1", "Job", "seed"));
     assert_eq!(
         it.install(1, None).await.unwrap_err().class,
@@ -164,11 +162,7 @@ async fn an_addon_is_applied_once_and_counts_only_when_it_is_ready() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn an_addon_deletes_nothing_and_a_failed_change_invalidates_its_mark() {
-    if !TestPki::is_available() {
-        return;
-    }
     let (mut it, new) = (Fixture::new().await, object("v1", "ConfigMap", "new"));
     it.install(1, Some(&object("v1", "ConfigMap", "old")))
         .await
@@ -189,11 +183,7 @@ async fn an_addon_deletes_nothing_and_a_failed_change_invalidates_its_mark() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn helm_keeps_objects_and_continues_only_its_own_interrupted_upgrade() {
-    if !TestPki::is_available() {
-        return;
-    }
     let mut it = Fixture::new().await;
     it.install(1, Some(&object("v1", "ConfigMap", "old")))
         .await
@@ -216,11 +206,7 @@ async fn helm_keeps_objects_and_continues_only_its_own_interrupted_upgrade() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn a_release_of_the_user_is_upgraded_only_with_adopt() {
-    if !TestPki::is_available() {
-        return;
-    }
     let it = Fixture::new().await;
     let stored = json!({"version": 2, "info": {"status": "deployed"}});
     let mut labels = json!({"owner": "helm", "name": "shop"});
@@ -236,11 +222,7 @@ async fn a_release_of_the_user_is_upgraded_only_with_adopt() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn an_expired_job_needs_a_result_and_is_not_run_again() {
-    if !TestPki::is_available() {
-        return;
-    }
     let mut it = Fixture::new().await;
     let job = format!(
         "{}spec: {{ttlSecondsAfterFinished: 0}}\n",
@@ -277,11 +259,7 @@ fn unknown_readiness_from_an_earlier_call_is_reported() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn helm_forces_conflicts_only_with_server_side_apply() {
-    if !TestPki::is_available() {
-        return;
-    }
     let it = Fixture::new().await;
     let labels = json!({"owner": "helm", "name": "shop", STARTED: "2"});
     for method in [Some("ssa"), Some("csa"), None] {
@@ -291,11 +269,7 @@ async fn helm_forces_conflicts_only_with_server_side_apply() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn a_legacy_digest_is_replaced_without_applying_the_addon() {
-    if !TestPki::is_available() {
-        return;
-    }
     let (mut it, digest) = (Fixture::new().await, addon().legacy_digest);
     let legacy = ResourceSpec::Addon(AddonSpec::of(&Addon { digest, ..addon() }));
     let map = object("v1", "ConfigMap", "old");

@@ -68,11 +68,8 @@ const CLASS: &str = "/apis/storage.k8s.io/v1/storageclasses/longhorn-own";
 const MANAGER: &str = "/apis/apps/v1/namespaces/longhorn-system/daemonsets/longhorn-manager";
 const MARK: &str = "/api/v1/namespaces/kube-system/configmaps/quorate-storage";
 
-/// A cluster with all kinds of storage resources, and the call that changes it; none without openssl.
-async fn cluster() -> Option<(FakeApi, ClusterAccess<FakeRunner>, Call)> {
-    if !TestPki::is_available() {
-        return None;
-    }
+/// A cluster with all kinds of storage resources, and the call that changes it.
+async fn cluster() -> (FakeApi, ClusterAccess<FakeRunner>, Call) {
     let pki = TestPki::new(&[]);
     let api = FakeApi::serve(&pki).await;
     let member = json!({"header": {"member_id": "7"}, "leader": "7"});
@@ -101,7 +98,7 @@ async fn cluster() -> Option<(FakeApi, ClusterAccess<FakeRunner>, Call)> {
     }
     lab.credentials.insert(control_plane(1), credentials(&pki));
     let update = call(Verb::Update, &control_plane(1), &[control_plane(1)]);
-    Some((api, access(&Arc::new(lab)), update))
+    (api, access(&Arc::new(lab)), update)
 }
 
 /// Storage from a file with this text, with this number of copies near the provider `own`.
@@ -124,11 +121,8 @@ fn pool(engine: StorageEngine, text: &str, copies: u32) -> (tempfile::NamedTempF
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn storage_mark_has_the_release_and_classes_exist_for_each_provider() {
-    let Some((api, access, update)) = cluster().await else {
-        return;
-    };
+    let (api, access, update) = cluster().await;
     let copies = || api.get(CLASS).unwrap()["parameters"]["numberOfReplicas"].clone();
     // The parameters of a class cannot be changed, so it is replaced.
     for wanted in [1, 2] {
@@ -150,11 +144,8 @@ async fn storage_mark_has_the_release_and_classes_exist_for_each_provider() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn storage_refuses_an_older_release() {
-    let Some((api, access, update)) = cluster().await else {
-        return;
-    };
+    let (api, access, update) = cluster().await;
     let client = access.api(&update.addresses).await.unwrap();
     let release = async || {
         let found = installed::installed_release(&client, StorageEngine::Longhorn).await;
@@ -188,11 +179,8 @@ async fn storage_refuses_an_older_release() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn rook_keeps_the_replica_count() {
-    let Some((api, access, update)) = cluster().await else {
-        return;
-    };
+    let (api, access, update) = cluster().await;
     let get = |path: &str| {
         let path = format!("/apis/ceph.rook.io/v1/namespaces/rook-ceph/{path}");
         (api.get(&path).unwrap()["spec"].clone(), path)

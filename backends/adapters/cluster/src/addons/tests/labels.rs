@@ -39,11 +39,7 @@ fn addresses() -> Vec<(quorate_model::resource::ResourceId, Ipv4Addr)> {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn zones_that_rook_refuses_get_their_region_unless_they_have_osds() {
-    if !TestPki::is_available() {
-        return;
-    }
     let places = [
         ("west", "1"),
         ("north", "1"),
@@ -78,11 +74,7 @@ async fn zones_that_rook_refuses_get_their_region_unless_they_have_osds() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn existing_nodes_of_longhorn_get_their_real_zone_for_evictions() {
-    if !TestPki::is_available() {
-        return;
-    }
     let places = [("fsn", "a"), ("fsn", "b"), ("hel", "c")];
     let (api, access) = serve_api(with_places(
         StorageEngine::Longhorn,

@@ -4,7 +4,7 @@ use super::*;
 use crate::fake::serve_api;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use quorate_fake_cluster::large::fill;
-use quorate_fake_cluster::{TestPki, control_plane, manifest};
+use quorate_fake_cluster::{control_plane, manifest};
 use quorate_manifest::manifest::Manifest;
 use quorate_model::resource::ResourceId;
 use serde_json::json;
@@ -15,11 +15,7 @@ fn addresses() -> [(ResourceId, Ipv4Addr); 1] {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn list_has_all_its_pages_or_fails() {
-    if !TestPki::is_available() {
-        return;
-    }
     let (api, access) = serve_api(Manifest::clone(&manifest())).await;
     let client = access.api(&addresses()).await.unwrap();
     for number in 0..=PAGE_OBJECTS {

@@ -1,4 +1,4 @@
-//! Requests that OpenSSL has made, at a fake API server.
+//! Certificate signing requests at a fake API server.
 
 use super::*;
 use crate::fake::serve_api;
@@ -6,21 +6,15 @@ use k8s_openapi::ByteString;
 use quorate_fake_cluster::{call, control_plane, manifest, merge};
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::Verb;
+use quorate_testing::certificates::signing_request;
 use serde_json::Value;
-use std::process::Command;
 
 const NAMES: &str = "DNS:shop-w-1,IP:10.88.0.4";
 
 /// The part of a request with a subject and alternative names.
 fn asking(node: &str, names: &str) -> Value {
-    let output = Command::new("openssl")
-        .args("req -new -newkey ed25519 -nodes -keyout /dev/null -subj".split(' '))
-        .arg(format!("/O=system:nodes/CN=system:node:{node}"))
-        .args(["-addext", &format!("subjectAltName={names}")])
-        .output()
-        .unwrap();
-    assert!(output.status.success(), "{output:?}");
-    json!({"spec": {"request": ByteString(output.stdout)}})
+    let request = signing_request("system:nodes", &format!("system:node:{node}"), names);
+    json!({"spec": {"request": ByteString(request.into_bytes())}})
 }
 
 /// Changes of a request that matches, each with a part of the reason not to approve it.
@@ -61,7 +55,6 @@ fn mismatches() -> Vec<(Value, &'static str)> {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn only_a_request_that_matches_its_machine_is_approved() {
     let (api, access) = serve_api(Manifest::clone(&manifest())).await;
     api.store.lock().unwrap().groups.push("certificates.k8s.io");

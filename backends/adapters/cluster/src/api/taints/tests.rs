@@ -2,7 +2,7 @@
 
 use crate::api::Scope;
 use crate::fake::serve_api;
-use quorate_fake_cluster::{TestPki, call, control_plane, manifest};
+use quorate_fake_cluster::{call, control_plane, manifest};
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{ErrorClass, Reply, Verb};
 use quorate_model::resource::{NodeMetadata, NodeSettings, Resource, ResourceId, ResourceSpec};
@@ -11,11 +11,7 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn taint_is_set_only_after_the_pods_that_it_would_evict_have_left() {
-    if !TestPki::is_available() {
-        return;
-    }
     let (api, access) = serve_api(Manifest::clone(&manifest())).await;
     api.node("shop-w-1", "10.88.0.4", json!({}));
     for (name, toleration) in [

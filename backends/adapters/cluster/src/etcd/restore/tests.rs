@@ -233,7 +233,7 @@ impl LostQuorum {
 }
 
 #[tokio::test]
-#[ignore = "needs etcd and openssl"]
+#[ignore = "needs etcd"]
 async fn survey_reports_a_lost_quorum_and_revisions() {
     let Some(mut lost) = LostQuorum::new().await else {
         return;
@@ -269,7 +269,7 @@ async fn survey_reports_a_lost_quorum_and_revisions() {
 }
 
 #[tokio::test]
-#[ignore = "needs etcd and openssl"]
+#[ignore = "needs etcd"]
 async fn restore_from_a_snapshot_survives_interruptions() {
     let Some(mut lost) = LostQuorum::new().await else {
         return;
@@ -316,7 +316,7 @@ async fn restore_from_a_snapshot_survives_interruptions() {
 }
 
 #[tokio::test]
-#[ignore = "needs etcd and openssl"]
+#[ignore = "needs etcd"]
 async fn restore_from_the_disk_of_a_member() {
     let Some(mut lost) = LostQuorum::new().await else {
         return;

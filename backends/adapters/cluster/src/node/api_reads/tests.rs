@@ -56,11 +56,7 @@ async fn get_node(node: &mut SshNode<'_, FakeRunner>, route: ApiRoute, name: &st
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn only_successful_reads_of_the_administrator_skip_kubectl() {
-    if !TestPki::is_available() {
-        return;
-    }
     let access = cluster(&TestPki::new(&[])).await;
     let node = &mut SshNode::new(&access, &control_plane(1), &[], SHORT_TIMEOUT);
     assert_eq!(get_node(node, ApiRoute::Local, "a").await, FROM_KUBECTL);
@@ -72,11 +68,7 @@ async fn only_successful_reads_of_the_administrator_skip_kubectl() {
 
 /// Otherwise a CA rotation would find an API server ready that the node itself cannot use.
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn replaced_credentials_are_not_used() {
-    if !TestPki::is_available() {
-        return;
-    }
     let (pki, other) = (TestPki::new(&[]), TestPki::new(&[]));
     let access = cluster(&pki).await;
     let node = &mut SshNode::new(&access, &control_plane(1), &[], SHORT_TIMEOUT);

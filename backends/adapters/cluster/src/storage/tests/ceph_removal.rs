@@ -7,18 +7,22 @@ use quorate_fake_cluster::FakeProgram;
 
 const ALL: [u32; 4] = [1, 2, 3, 4];
 
-async fn start() -> Option<Lab> {
-    Lab::start().await.inspect(Lab::install_ceph)
+async fn start() -> Lab {
+    let lab = Lab::start().await;
+    lab.install_ceph();
+    lab
 }
 
 /// The manifest has so many workers at the provider `far`.
-async fn with_far_workers(count: u32) -> Option<Lab> {
+async fn with_far_workers(count: u32) -> Lab {
     let mut manifest = Manifest::clone(&manifest());
     manifest.spec.storage = serde_json::from_value(json!({"engine": "rook-ceph"})).unwrap();
     let pool = &mut manifest.spec.node_pools[1];
     (pool.provider, pool.count) = ("far".to_owned(), Some(count));
     pool.hosts.clear();
-    Lab::with(manifest).await.inspect(Lab::install_ceph)
+    let lab = Lab::with(manifest).await;
+    lab.install_ceph();
+    lab
 }
 
 async fn in_use(lab: &Lab) -> Option<String> {
@@ -37,9 +41,8 @@ async fn evacuate(lab: &Lab) -> Vec<String> {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn evacuate_moves_data_and_monitor_once_and_update_undoes_it() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     let before = lab.api.get(&node_path(3));
     let expected = [
         "ceph osd crush reweight osd.3 0",
@@ -62,9 +65,8 @@ async fn evacuate_moves_data_and_monitor_once_and_update_undoes_it() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn evacuated_node_is_in_use_until_data_and_monitor_have_moved() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     evacuate(&lab).await;
     let refusal = "OSD(s) 3 have 1 pgs currently mapped to them.";
     lab.ceph_does("osd safe-to-destroy 3", FakeProgram::Fails(refusal));
@@ -111,7 +113,6 @@ async fn evacuated_node_is_in_use_until_data_and_monitor_have_moved() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn evacuate_changes_nothing_while_the_monitor_cannot_move() {
     let obstacles: [(Change, &str); 5] = [
         (|lab| lab.monitors("abc", "ac"), "1 other monitors"),
@@ -127,7 +128,7 @@ async fn evacuate_changes_nothing_while_the_monitor_cannot_move() {
         (|lab| lab.remove(OPERATOR), "operator is not running"),
     ];
     for (obstacle, why) in obstacles {
-        let Some(lab) = start().await else { return };
+        let lab = start().await;
         obstacle(&lab);
         let said = lab.busy(Verb::Evacuate, 3).await;
         assert!(said.contains(why), "{said}");
@@ -141,7 +142,6 @@ async fn evacuate_changes_nothing_while_the_monitor_cannot_move() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn evacuate_deletes_the_pool_of_a_former_provider_only_if_it_is_unused() {
     let uses: [(Change, bool); 5] = [
         (|_| {}, false),
@@ -159,7 +159,7 @@ async fn evacuate_deletes_the_pool_of_a_former_provider_only_if_it_is_unused() {
         ),
     ];
     for (change, stays) in uses {
-        let Some(lab) = start().await else { return };
+        let lab = start().await;
         let class = "/apis/storage.k8s.io/v1/storageclasses/rook-ceph-block-far";
         lab.api.put(class, json!({}));
         change(&lab);
@@ -171,11 +171,8 @@ async fn evacuate_deletes_the_pool_of_a_former_provider_only_if_it_is_unused() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn delete_purges_a_lost_machine_when_its_osd_is_down() {
-    let Some(lab) = with_far_workers(2).await else {
-        return;
-    };
+    let lab = with_far_workers(2).await;
     lab.remove(&node_path(3));
     assert!(lab.busy(Verb::Delete, 3).await.contains("osd.3"));
     assert_eq!(lab.ceph_changes().len(), 0);
@@ -216,10 +213,9 @@ async fn delete_purges_a_lost_machine_when_its_osd_is_down() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn delete_removes_an_unknown_pool_only_with_the_machine_that_had_it_and_without_a_volume() {
     for (lost, has_volume, is_removed) in [(3, false, true), (4, false, false), (3, true, false)] {
-        let Some(lab) = start().await else { return };
+        let lab = start().await;
         lab.remove(&node_path(lost));
         lab.osds(&ALL, &[3, 4], &[]);
         lab.groups(&[unknown_far()]);
@@ -234,9 +230,8 @@ async fn delete_removes_an_unknown_pool_only_with_the_machine_that_had_it_and_wi
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn delete_ends_the_evacuation_for_a_successor() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     evacuate(&lab).await;
     lab.remove(&node_path(3));
     lab.osds(&ALL, &[3], &[3]);
@@ -246,12 +241,9 @@ async fn delete_ends_the_evacuation_for_a_successor() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn pool_with_one_replica_stays_until_it_is_lost_and_is_not_made_anew() {
     for has_volume in [false, true] {
-        let Some(lab) = with_far_workers(1).await else {
-            return;
-        };
+        let lab = with_far_workers(1).await;
         if has_volume {
             lab.ceph_volume("near", FAR);
         }

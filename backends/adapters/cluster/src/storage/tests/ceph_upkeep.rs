@@ -21,19 +21,19 @@ impl Lab {
 }
 
 /// The monitors `a` and the younger `b` are at one provider, and the provider of worker 4 has none.
-async fn crowded() -> Option<Lab> {
-    let lab = Lab::start().await.inspect(Lab::install_ceph)?;
+async fn crowded() -> Lab {
+    let lab = Lab::start().await;
+    lab.install_ceph();
     for (number, provider) in (1..).zip(["aws", "aws", "gcp", "az"]) {
         lab.place(number, provider);
     }
     lab.monitor_was_created("b", "2021-01-01T00:00:00Z");
-    Some(lab)
+    lab
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn younger_monitor_leaves_a_provider_that_has_two_once() {
-    let Some(lab) = crowded().await else { return };
+    let lab = crowded().await;
     assert_eq!(lab.data().await.details.monitor_to_move, Some(worker(2)));
     assert_eq!(lab.update(worker(1).monitor()).await, Ok(Reply::Done));
     assert_eq!(lab.ceph_changes().len(), 0);
@@ -45,7 +45,6 @@ async fn younger_monitor_leaves_a_provider_that_has_two_once() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn monitor_stays_unless_all_are_at_rest_and_another_provider_has_a_free_node() {
     let obstacles: [Change; 8] = [
         |lab| lab.monitors("abc", "ab"),
@@ -58,7 +57,7 @@ async fn monitor_stays_unless_all_are_at_rest_and_another_provider_has_a_free_no
         |lab| lab.edit(CLUSTER, json!({"spec": {"mon": {"count": 5}}})),
     ];
     for (number, obstacle) in obstacles.into_iter().enumerate() {
-        let Some(lab) = crowded().await else { return };
+        let lab = crowded().await;
         obstacle(&lab);
         assert_eq!(lab.data().await.details.monitor_to_move, None, "{number}");
         assert_eq!(lab.update(worker(2).monitor()).await, Ok(Reply::Done));
@@ -67,9 +66,8 @@ async fn monitor_stays_unless_all_are_at_rest_and_another_provider_has_a_free_no
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn operator_restarts_once_for_a_worker_without_an_osd() {
-    let Some(lab) = crowded().await else { return };
+    let lab = crowded().await;
     let restart = async || lab.update(ResourceId::rook_operator("shop")).await;
     let overlooked = async || lab.data().await.details.without_osd;
     assert_eq!(restart().await, Ok(Reply::Done));

@@ -9,14 +9,15 @@ const NO_QUORUM: FakeProgram = FakeProgram::Fails(
     "Traceback (most recent call last):\nrados.TimedOut: [errno 110] RADOS timed out",
 );
 
-async fn start() -> Option<Lab> {
-    Lab::start().await.inspect(Lab::install_ceph)
+async fn start() -> Lab {
+    let lab = Lab::start().await;
+    lab.install_ceph();
+    lab
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn groups_on_the_same_machines_are_one_volume_and_so_are_the_monitors() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     lab.groups(&[
         clean("1.0", &[1, 2, 3]),
         clean("1.1", &[3, 1, 2]),
@@ -60,9 +61,8 @@ async fn groups_on_the_same_machines_are_one_volume_and_so_are_the_monitors() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn only_an_osd_with_every_object_has_a_good_copy() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     type Osds = &'static [u32];
     #[rustfmt::skip]
     let cases: [(&str, Osds, Osds, Osds, Osds, &str); 8] = [
@@ -90,9 +90,8 @@ async fn only_an_osd_with_every_object_has_a_good_copy() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn copies_stay_with_a_machine_that_has_neither_node_nor_deployment() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     lab.remove(&node_path(3));
     lab.remove(&deployment_path("rook-ceph-osd-3"));
     lab.monitors("abc", "ab");
@@ -110,9 +109,8 @@ async fn copies_stay_with_a_machine_that_has_neither_node_nor_deployment() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn pool_of_a_provider_counts_with_a_volume_or_with_data() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     assert_eq!(volume_replicas_of(&lab.data().await, FAR).len(), 0);
     lab.groups(&[clean("2.0", &[3])]);
     assert_eq!(volume_replicas_of(&lab.data().await, FAR), ["3:Good"]);
@@ -124,9 +122,8 @@ async fn pool_of_a_provider_counts_with_a_volume_or_with_data() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn pool_of_a_provider_that_has_not_reported_its_size_counts_at_that_provider() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     lab.osds(&[1, 2, 3, 4], &[3], &[]);
     lab.groups(&[unknown_far()]);
     let data = lab.data().await;
@@ -137,7 +134,6 @@ async fn pool_of_a_provider_that_has_not_reported_its_size_counts_at_that_provid
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn ceph_without_a_whole_answer_is_unread_on_every_worker() {
     fn prints(text: &str) -> FakeProgram {
         FakeProgram::Prints(text.to_owned())
@@ -161,7 +157,7 @@ async fn ceph_without_a_whole_answer_is_unread_on_every_worker() {
         (|lab| lab.remove(OPERATOR), "operator is not running"),
     ];
     for (obstacle, why) in obstacles {
-        let Some(lab) = start().await else { return };
+        let lab = start().await;
         lab.remove(&node_path(3));
         lab.remove(&deployment_path("rook-ceph-osd-4"));
         obstacle(&lab);
@@ -172,9 +168,8 @@ async fn ceph_without_a_whole_answer_is_unread_on_every_worker() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn ceph_that_never_had_an_osd_is_unusable_and_not_unread() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     (1..=4).for_each(|id| lab.remove(&deployment_path(&format!("rook-ceph-osd-{id}"))));
     lab.remove("/api/v1/persistentvolumes/pv-ceph");
     lab.osds(&[], &[], &[]);
@@ -196,9 +191,8 @@ async fn ceph_that_never_had_an_osd_is_unusable_and_not_unread() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn unusable_names_an_idle_provisioner_and_inactive_groups() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     let name = "rook-ceph.rbd.csi.ceph.com-ctrlplugin";
     lab.api
         .put(&deployment_path(name), json!({"metadata": {"name": name}}));

@@ -20,11 +20,8 @@ fn user_of(claim: &str) -> Value {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn local_volume_counts_once_it_was_claimed() {
-    let Some(lab) = Lab::start().await else {
-        return;
-    };
+    let lab = Lab::start().await;
     lab.volume("db", "Bound", local_on(&node(1)));
     lab.volume("old", "Released", local_on(&node(2)));
     lab.volume("spare", "Available", local_on(&node(3)));
@@ -43,11 +40,8 @@ async fn local_volume_counts_once_it_was_claimed() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn local_volume_stays_on_a_node_that_is_silent_or_deleted() {
-    let Some(lab) = Lab::start().await else {
-        return;
-    };
+    let lab = Lab::start().await;
     lab.volume("db", "Bound", local_on(&node(1)));
     lab.silence(1);
     assert_eq!(
@@ -62,11 +56,8 @@ async fn local_volume_stays_on_a_node_that_is_silent_or_deleted() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn host_path_without_affinity_is_where_its_pods_run_or_else_anywhere() {
-    let Some(lab) = Lab::start().await else {
-        return;
-    };
+    let lab = Lab::start().await;
     lab.volume("db", "Bound", json!({"hostPath": {"path": "/d"}}));
     let anywhere = ["1:Unknown", "2:Unknown", "3:Unknown", "4:Unknown"];
     assert_eq!(volume_replicas_of(&lab.data().await, "pv-db"), anywhere);
@@ -80,11 +71,8 @@ async fn host_path_without_affinity_is_where_its_pods_run_or_else_anywhere() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn affinity_by_another_label_finds_the_node() {
-    let Some(lab) = Lab::start().await else {
-        return;
-    };
+    let lab = Lab::start().await;
     lab.edit(
         &node_path(3),
         json!({"metadata": {"labels": {"disk": "fast"}}}),
@@ -111,11 +99,8 @@ async fn affinity_by_another_label_finds_the_node() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn local_volume_is_stranded_while_its_pod_is_pending_on_a_newer_node() {
-    let Some(lab) = Lab::start().await else {
-        return;
-    };
+    let lab = Lab::start().await;
     let created =
         |day| json!({"metadata": {"creationTimestamp": format!("2026-01-0{day}T00:00:00Z")}});
     lab.volume("db", "Bound", local_on(&node(1)));

@@ -1,8 +1,10 @@
 use super::longhorn_objects::{EARLIER, path, replica_path};
 use super::*;
 
-async fn start() -> Option<Lab> {
-    Lab::start().await.inspect(Lab::install_longhorn)
+async fn start() -> Lab {
+    let lab = Lab::start().await;
+    lab.install_longhorn();
+    lab
 }
 
 fn spec_of(lab: &Lab, number: u32) -> Value {
@@ -10,9 +12,8 @@ fn spec_of(lab: &Lab, number: u32) -> Value {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn evacuation_shows_its_obstacle_and_its_progress() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     assert_eq!(lab.change(Verb::Evacuate, 3).await, Ok(Reply::Done));
     let evicting = json!({"allowScheduling": false, "evictionRequested": true});
     assert_eq!(spec_of(&lab, 3), evicting);
@@ -55,9 +56,8 @@ async fn evacuation_shows_its_obstacle_and_its_progress() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn update_restores_what_was_before_a_repeated_evacuation() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     let closed = json!({"spec": {"allowScheduling": false}});
     lab.edit(&path("nodes", &node(2)), closed);
     for number in [2, 3] {
@@ -75,9 +75,8 @@ async fn update_restores_what_was_before_a_repeated_evacuation() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn delete_changes_nothing_while_the_machine_is_a_node() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     assert!(
         lab.busy(Verb::Delete, 3)
             .await
@@ -87,9 +86,8 @@ async fn delete_changes_nothing_while_the_machine_is_a_node() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn delete_removes_replicas_and_node_when_longhorn_allows_it() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     lab.remove(&node_path(1));
     lab.api.store.lock().unwrap().denied = vec!["vol-r-1".to_owned()];
     assert!(
@@ -115,9 +113,8 @@ async fn delete_removes_replicas_and_node_when_longhorn_allows_it() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn delete_waits_for_the_finalizer_of_a_replica() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     lab.remove(&node_path(3));
     lab.edit(
         &replica_path(3),

@@ -1,8 +1,10 @@
 use super::longhorn_objects::{EARLIER, path, replica_path};
 use super::*;
 
-async fn start() -> Option<Lab> {
-    Lab::start().await.inspect(Lab::install_longhorn)
+async fn start() -> Lab {
+    let lab = Lab::start().await;
+    lab.install_longhorn();
+    lab
 }
 
 async fn db(lab: &Lab) -> String {
@@ -10,9 +12,8 @@ async fn db(lab: &Lab) -> String {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn volume_needs_a_replica_only_while_it_is_attached() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     let data = lab.data().await;
     assert_eq!(data.engine, Some(StorageEngine::Longhorn));
     assert_eq!((&data.unread, &data.unusable), (&None, &None));
@@ -28,9 +29,8 @@ async fn volume_needs_a_replica_only_while_it_is_attached() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn running_engine_knows_first_what_a_replica_is_worth() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     lab.replica(2, EARLIER, "ERR");
     lab.engine_says(json!({"replicaModeMap": {"vol-r-3": null}}));
     lab.replica(4, "", "WO");
@@ -38,9 +38,8 @@ async fn running_engine_knows_first_what_a_replica_is_worth() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn replica_of_a_detached_volume_is_good_only_on_its_own_working_disk() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     lab.replica(4, "", "WO");
     lab.detach();
     let successor = json!({"diskStatus": {"default-disk": {"diskUUID": "another"}}});
@@ -52,18 +51,16 @@ async fn replica_of_a_detached_volume_is_good_only_on_its_own_working_disk() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn replicas_of_a_volume_that_was_never_attached_lack_nothing() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     (1..=3).for_each(|number| lab.replica(number, "", "WO"));
     lab.detach();
     assert_eq!(db(&lab).await, "1:Good 2:Good 3:Good");
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn copy_on_a_foreign_node_counts_but_is_no_storage_node() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     lab.api.node("rack", "10.88.0.9", json!({}));
     let mut object = lab.api.get(&path("nodes", &node(3))).unwrap();
     object["metadata"]["name"] = json!("rack");
@@ -74,9 +71,8 @@ async fn copy_on_a_foreign_node_counts_but_is_no_storage_node() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn unusable_names_what_longhorn_lacks() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     let why = async || lab.data().await.unusable.unwrap();
     lab.remove(&lab.ready_pod("longhorn-system", "csi-provisioner"));
     assert!(why().await.contains("csi-provisioner"));
@@ -90,9 +86,8 @@ async fn unusable_names_what_longhorn_lacks() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn claim_with_read_write_many_is_reported_as_shared() {
-    let Some(lab) = start().await else { return };
+    let lab = start().await;
     for (mode, expected) in [
         ("ReadWriteOnce", &[][..]),
         ("ReadWriteMany", &["default/db"]),

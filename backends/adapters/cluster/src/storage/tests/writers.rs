@@ -8,9 +8,7 @@ async fn only_evicted_pods_whose_volumes_can_move_are_deleted_by_force() {
         volumes: true,
         ..Failover::default()
     });
-    let Some(lab) = Lab::with(manifest).await else {
-        return;
-    };
+    let lab = Lab::with(manifest).await;
     let pod = |name: &str, owner: &str, number| {
         let path = lab.ready_pod("default", name);
         let owner = json!({"apiVersion": "apps/v1", "kind": owner, "name": name, "uid": "1", "controller": true});

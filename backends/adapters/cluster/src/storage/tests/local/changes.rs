@@ -46,10 +46,8 @@ impl Lab {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn retirement_marks_first_and_deletes_the_claim_before_the_pod() {
     for lab in [Lab::with_cnpg().await, Lab::with_stateful_set().await] {
-        let Some(lab) = lab else { return };
         assert_eq!(lab.change(Verb::Retire, 4).await, Ok(Reply::Done));
         assert!(!lab.has_written(), "it has no replica");
         lab.busy(Verb::Retire, 2).await;
@@ -76,12 +74,9 @@ async fn retirement_marks_first_and_deletes_the_claim_before_the_pod() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn retirement_continues_wherever_it_was_interrupted() {
     for name in ["data-db-2", "db-2"] {
-        let Some(lab) = Lab::with_cnpg().await else {
-            return;
-        };
+        let lab = Lab::with_cnpg().await;
         lab.retire_until(name).await;
         assert!(lab.replicas().await.contains("db-2@2:Retiring"), "{name}");
         lab.busy(Verb::Retire, 2).await;
@@ -94,7 +89,6 @@ async fn retirement_continues_wherever_it_was_interrupted() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn replica_stays_unless_the_others_are_current_and_a_successor_has_a_place() {
     let cases: [(Change, u32); 4] = [
         (|_| (), 1),
@@ -109,9 +103,7 @@ async fn replica_stays_unless_the_others_are_current_and_a_successor_has_a_place
         ),
     ];
     for (change, worker) in cases {
-        let Some(lab) = Lab::with_cnpg().await else {
-            return;
-        };
+        let lab = Lab::with_cnpg().await;
         change(&lab);
         lab.refused(Verb::Retire, worker).await;
         assert!(!lab.has_written());
@@ -119,11 +111,8 @@ async fn replica_stays_unless_the_others_are_current_and_a_successor_has_a_place
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn marked_replica_stays_after_a_failover_to_it() {
-    let Some(lab) = Lab::with_cnpg().await else {
-        return;
-    };
+    let lab = Lab::with_cnpg().await;
     lab.retire_until("data-db-2").await;
     lab.edit(
         CLUSTER,
@@ -137,11 +126,8 @@ async fn marked_replica_stays_after_a_failover_to_it() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn retained_volume_counts_until_the_node_is_gone_and_again_for_another_claim() {
-    let Some(lab) = Lab::with_cnpg().await else {
-        return;
-    };
+    let lab = Lab::with_cnpg().await;
     lab.busy(Verb::Retire, 2).await;
     lab.release(2);
     let data = lab.data().await;
@@ -158,11 +144,8 @@ async fn retained_volume_counts_until_the_node_is_gone_and_again_for_another_cla
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn switchover_chooses_a_current_replica_and_starts_no_second_one() {
-    let Some(lab) = Lab::with_cnpg().await else {
-        return;
-    };
+    let lab = Lab::with_cnpg().await;
     assert_eq!(lab.change(Verb::SwitchOver, 2).await, Ok(Reply::Done));
     lab.primary_says(&[]);
     assert!(lab.busy(Verb::SwitchOver, 1).await.contains("no replica"));
@@ -181,7 +164,9 @@ async fn switchover_chooses_a_current_replica_and_starts_no_second_one() {
     lab.edit(CLUSTER, json!({"status": {"writeService": "db-rw"}}));
     lab.edit(&pod_path(2), json!({"status": {"podIP": "10.244.2.5"}}));
     let instance = async {
+        let deadline = quorate_testing::Deadline::start("the switchover begins");
         while !lab.has_written() {
+            deadline.check();
             tokio::time::sleep(std::time::Duration::from_millis(10)).await;
         }
         lab.edit(CLUSTER, json!({"status": {"targetPrimary": "db-2"}}));
@@ -214,11 +199,8 @@ async fn switchover_chooses_a_current_replica_and_starts_no_second_one() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn primary_of_a_stateful_set_is_deleted_only_once() {
-    let Some(lab) = Lab::with_stateful_set().await else {
-        return;
-    };
+    let lab = Lab::with_stateful_set().await;
     let mut pod = lab.api.get(&pod_path(1)).unwrap();
     lab.busy(Verb::SwitchOver, 1).await;
     assert_eq!(lab.api.get(&pod_path(1)), None);

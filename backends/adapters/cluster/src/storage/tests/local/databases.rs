@@ -35,8 +35,8 @@ fn replicas(database: &DatabaseView) -> String {
 }
 
 impl Lab {
-    pub(super) async fn with_cnpg() -> Option<Self> {
-        let lab = Self::with_replicas().await?;
+    pub(super) async fn with_cnpg() -> Self {
+        let lab = Self::with_replicas().await;
         let cluster = json!({
             "metadata": {"name": "db", "namespace": "default", "uid": "owner", "resourceVersion": "7"},
             "spec": {
@@ -50,11 +50,11 @@ impl Lab {
         let labels = json!({"app.kubernetes.io/name": "cloudnative-pg"});
         lab.edit(OPERATOR, json!({"metadata": {"labels": labels}}));
         lab.primary_says(&[sender(2, 0, 0.0), sender(3, 4096, 0.1)]);
-        Some(lab)
+        lab
     }
 
-    pub(super) async fn with_stateful_set() -> Option<Self> {
-        let lab = Self::with_replicas().await?;
+    pub(super) async fn with_stateful_set() -> Self {
+        let lab = Self::with_replicas().await;
         let claim = json!({"metadata": {"name": "data"}, "spec": {"storageClassName": "local"}});
         let annotations = json!({
             "quorate.dev/replicas-needed": "2", "quorate.dev/primary-label": "cnpg.io/instanceRole=primary",
@@ -68,11 +68,11 @@ impl Lab {
             "status": {"replicas": 3, "updatedReplicas": 3},
         });
         lab.api.put(SET, set);
-        Some(lab)
+        lab
     }
 
-    async fn with_replicas() -> Option<Self> {
-        let lab = Self::start().await?;
+    async fn with_replicas() -> Self {
+        let lab = Self::start().await;
         lab.api.store.lock().unwrap().groups = vec!["postgresql.cnpg.io", "storage.k8s.io"];
         let class = json!({
             "metadata": {"name": "local"}, "provisioner": "rancher.io/local-path",
@@ -87,7 +87,7 @@ impl Lab {
         }
         (1..=3).for_each(|number| lab.add_instance(number, number));
         lab.role(1, "primary");
-        Some(lab)
+        lab
     }
 
     /// Adds a ready replica whose pod keeps the others off its node.
@@ -144,10 +144,8 @@ impl Lab {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn healthy_databases_of_both_kinds_have_a_primary_and_current_replicas() {
     for lab in [Lab::with_cnpg().await, Lab::with_stateful_set().await] {
-        let Some(lab) = lab else { return };
         let database = lab.database().await;
         assert_eq!(
             replicas(&database),
@@ -169,7 +167,6 @@ async fn healthy_databases_of_both_kinds_have_a_primary_and_current_replicas() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn replica_is_current_only_if_it_is_ready_and_the_primary_says_so() {
     fn unready(lab: &Lab, reason: &str) {
         let container = json!({"name": "c", "image": "", "imageID": "", "ready": false, "restartCount": 0,
@@ -203,9 +200,7 @@ async fn replica_is_current_only_if_it_is_ready_and_the_primary_says_so() {
         ),
     ];
     for (number, (change, state)) in cases.into_iter().enumerate() {
-        let Some(lab) = Lab::with_cnpg().await else {
-            return;
-        };
+        let lab = Lab::with_cnpg().await;
         change(&lab);
         let found = lab.replicas().await;
         assert!(
@@ -216,7 +211,6 @@ async fn replica_is_current_only_if_it_is_ready_and_the_primary_says_so() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn cluster_is_unsettled_while_its_state_cannot_be_relied_on() {
     let cases: [(Change, &str); 6] = [
         (
@@ -244,9 +238,7 @@ async fn cluster_is_unsettled_while_its_state_cannot_be_relied_on() {
         ),
     ];
     for (change, reason) in cases {
-        let Some(lab) = Lab::with_cnpg().await else {
-            return;
-        };
+        let lab = Lab::with_cnpg().await;
         change(&lab);
         let found = lab.database().await.unsettled.unwrap_or_default();
         assert!(found.contains(reason), "{reason}: {found}");
@@ -254,7 +246,6 @@ async fn cluster_is_unsettled_while_its_state_cannot_be_relied_on() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn stateful_set_is_unsettled_by_a_wrong_annotation_two_primaries_or_a_rollout() {
     let cases: [(Change, &str); 3] = [
         (
@@ -278,9 +269,7 @@ async fn stateful_set_is_unsettled_by_a_wrong_annotation_two_primaries_or_a_roll
         ),
     ];
     for (change, reason) in cases {
-        let Some(lab) = Lab::with_stateful_set().await else {
-            return;
-        };
+        let lab = Lab::with_stateful_set().await;
         change(&lab);
         let found = lab.database().await.unsettled.unwrap_or_default();
         assert!(found.contains(reason), "{reason}: {found}");
@@ -288,20 +277,15 @@ async fn stateful_set_is_unsettled_by_a_wrong_annotation_two_primaries_or_a_roll
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn claims_that_the_database_does_not_own_are_no_replicas() {
-    let Some(lab) = Lab::with_cnpg().await else {
-        return;
-    };
+    let lab = Lab::with_cnpg().await;
     lab.edit(
         &claim_path(3),
         json!({"metadata": {"ownerReferences": null}}),
     );
     assert_eq!(lab.replicas().await, "db-1@1:Primary db-2@2:Current");
 
-    let Some(lab) = Lab::with_stateful_set().await else {
-        return;
-    };
+    let lab = Lab::with_stateful_set().await;
     lab.edit(SET, json!({"spec": {"replicas": 2}}));
     assert_eq!(lab.replicas().await, "db-1@1:Primary db-2@2:Current");
     lab.edit(SET, json!({"metadata": {"annotations": null}}));
@@ -309,7 +293,6 @@ async fn claims_that_the_database_does_not_own_are_no_replicas() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn successor_needs_another_node_with_room_and_a_volume() {
     fn prepared(lab: &Lab, worker: u32) {
         lab.edit(
@@ -354,9 +337,7 @@ async fn successor_needs_another_node_with_room_and_a_volume() {
         ),
     ];
     for (number, (change, reason)) in cases.into_iter().enumerate() {
-        let Some(lab) = Lab::with_cnpg().await else {
-            return;
-        };
+        let lab = Lab::with_cnpg().await;
         change(&lab);
         let found = lab.database().await.replicas.remove(1).no_successor;
         assert_eq!(found.is_some(), reason.is_some(), "{number}: {found:?}");
@@ -370,10 +351,8 @@ async fn successor_needs_another_node_with_room_and_a_volume() {
 }
 
 #[tokio::test]
-#[ignore = "needs openssl"]
 async fn primary_whose_pod_is_not_ready_is_not_given_up() {
     for lab in [Lab::with_cnpg().await, Lab::with_stateful_set().await] {
-        let Some(lab) = lab else { return };
         let conditions = json!([{"type": "Ready", "status": "False"}]);
         lab.edit(&pod_path(1), json!({"status": {"conditions": conditions}}));
         let database = lab.database().await;
