@@ -50,6 +50,7 @@ fn kill_apply(clouds: &SimulatedClouds, number: u64) {
     let pause = rng.between(Span::ZERO, Span::from_ms(300));
     let mut apply = clouds.command(&["apply", "shop.yaml", "--yes", "--full"]);
     let mut apply = apply.stderr(Stdio::piped()).spawn().unwrap();
+    let _watchdog = quorate_testing::Watchdog::start(&apply);
     let printed = BufReader::new(apply.stderr.take().unwrap()).lines();
     let mut printed = printed.map_while(Result::ok);
     let after_plan = printed
@@ -71,6 +72,7 @@ fn apply_to_the_end(clouds: &SimulatedClouds) -> Result<(), String> {
 pub(crate) fn until_logins(mut apply: Command, machines: usize) -> Result<String, String> {
     let mut apply = apply.stderr(Stdio::piped()).spawn().unwrap();
     let (mut refused, mut all) = (BTreeSet::new(), String::new());
+    let _watchdog = quorate_testing::Watchdog::start(&apply);
     let printed = BufReader::new(apply.stderr.take().unwrap()).lines();
     for line in printed.map_while(Result::ok) {
         let host = line.split_once("/host FAILED");

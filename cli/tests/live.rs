@@ -78,6 +78,7 @@ fn interrupt_before_the_first_change_ends_at_once() {
         let sent = Command::new("kill").args(["-s", "INT", &id]).status();
         assert!(sent.unwrap().success());
         let began = Instant::now();
+        let _watchdog = quorate_testing::Watchdog::start(&child);
         let ended = child.wait_with_output().unwrap();
         assert_eq!(ended.status.code(), Some(130), "{}", text(&ended));
         assert!(text(&ended).contains("nothing was changed"));
@@ -103,6 +104,7 @@ fn interrupt_at_the_question_changes_nothing() {
         .stdout(Stdio::piped())
         .spawn()
         .expect("util-linux is installed");
+    let _watchdog = quorate_testing::Watchdog::start(&terminal);
     let mut shown = terminal.stdout.take().unwrap();
     let (mut printed, mut byte) = (Vec::new(), [0]);
     while !printed.ends_with(b"[yes/no] ") {

@@ -169,6 +169,7 @@ fn killed_switchover_waits_for_its_orphan_and_resumes() {
             waits() || second.try_wait().unwrap().is_some()
         });
         fs::remove_file(shop.path("held")).unwrap();
+        let _watchdog = quorate_testing::Watchdog::start(&second);
         assert!(
             second.wait().unwrap().success() && waits(),
             "{}",
@@ -221,6 +222,7 @@ fn sighup_or_a_closed_pipe_does_not_leave_writes_paused() {
             assert!(sent.unwrap().success());
         }
         fs::remove_file(shop.path("held")).unwrap();
+        let _watchdog = quorate_testing::Watchdog::start(&child);
         assert_eq!(
             child.wait().unwrap().code(),
             Some(if closes_pipe { 141 } else { 0 })

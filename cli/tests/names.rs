@@ -33,7 +33,7 @@ impl Drop for Server {
     }
 }
 
-/// Starts `quorate dns serve` as `docs/guides/name-servers.md` describes it.
+/// Starts `quorate dns serve` as `docs/guides/load-balancers.md` describes it.
 fn serve(directory: &Path) -> Server {
     let mut child = crate::bare_program()
         .args(["dns", "serve", "--listen=127.0.0.1:0", "--json"])
@@ -42,6 +42,7 @@ fn serve(directory: &Path) -> Server {
         .stdout(Stdio::piped())
         .spawn()
         .unwrap();
+    let _watchdog = quorate_testing::Watchdog::start(&child);
     let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
     let listening = lines.find_map(|line| {
         let event: Value = serde_json::from_str(&line.unwrap()).unwrap();

@@ -59,6 +59,7 @@ fn watch_notices_loss(clouds: &SimulatedClouds) {
         .stdout(Stdio::piped())
         .spawn()
         .unwrap();
+    let _watchdog = quorate_testing::Watchdog::start(&watch);
     let mut lines = BufReader::new(watch.stdout.take().unwrap())
         .lines()
         .map(Result::unwrap);

@@ -115,6 +115,7 @@ impl ObjectServer {
 /// Reads what a program prints until a line has this text.
 fn wait_for(child: &mut Child, wanted: &str) {
     let mut seen = Vec::new();
+    let _watchdog = quorate_testing::Watchdog::start(child);
     let lines = BufReader::new(child.stderr.as_mut().unwrap()).lines();
     for line in lines.map_while(Result::ok) {
         let found = line.contains(wanted);

@@ -70,6 +70,7 @@ impl SimulatedCluster {
             .stderr(Stdio::null())
             .spawn()
             .unwrap();
+        let _watchdog = quorate_testing::Watchdog::start(&cloud);
         let lines = BufReader::new(cloud.stdout.take().unwrap()).lines();
         let endpoint = lines
             .map_while(Result::ok)
@@ -113,6 +114,7 @@ impl SimulatedCluster {
             .stderr(Stdio::piped())
             .spawn()
             .unwrap();
+        let _watchdog = quorate_testing::Watchdog::start(&child);
         let lines = BufReader::new(child.stderr.take().unwrap()).lines();
         let made = lines
             .map_while(Result::ok)

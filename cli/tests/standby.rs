@@ -65,6 +65,7 @@ impl RunningService {
         let id = self.child.id().to_string();
         let sent = Command::new("kill").args(["-s", "TERM", &id]).status();
         assert!(sent.unwrap().success());
+        let _watchdog = quorate_testing::Watchdog::start(&self.child);
         self.child.wait().unwrap();
         self.printed()
     }

@@ -132,9 +132,11 @@ fn without_the_permission_a_machine_stays_off_and_the_others_start() {
     clouds.send("gcp", "POST /_quorate/faults", &forbidden);
 
     let mut refused = apply(&clouds).stderr(Stdio::piped()).spawn().unwrap();
+    let watchdog = quorate_testing::Watchdog::start(&refused);
     let printed = BufReader::new(refused.stderr.take().unwrap()).lines();
     let mut printed = printed.map_while(Result::ok);
     let reason = printed.find(|line| line.contains("shop/g/1 was not changed"));
+    drop(watchdog);
     let others_run = reach(&clouds, [RUNNING[0], OFF[1], RUNNING[2]]);
     refused.kill().unwrap();
     refused.wait().unwrap();

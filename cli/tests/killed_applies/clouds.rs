@@ -150,6 +150,7 @@ impl SimulatedClouds {
             .stderr(Stdio::null())
             .spawn()
             .unwrap();
+        let _watchdog = quorate_testing::Watchdog::start(&process);
         let printed = BufReader::new(process.stdout.take().unwrap()).lines();
         let mut printed = printed.map(Result::unwrap);
         let mut after = |begin: &str| {

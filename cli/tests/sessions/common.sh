@@ -4,6 +4,32 @@ set -Eeuo pipefail
 trap 'echo "failed: ${BASH_SOURCE[*]##*/}, lines $LINENO ${BASH_LINENO[*]}" >&2' ERR
 trap 'jobs -p | xargs -r kill 2>/dev/null || true' EXIT
 
+# How many seconds a wait may take on a machine that is busy with other tests.
+readonly PATIENCE=180
+
+# skip REASON: ends a session that cannot run here.
+skip() { echo "SKIPPED: $1" >&2 && exit 77; }
+
+# eventually COMMAND...: waits until the command succeeds.
+eventually() {
+  local deadline=$((SECONDS + PATIENCE))
+  until "$@"; do
+    [ "$SECONDS" -lt "$deadline" ] || { echo "after $PATIENCE s, not yet: $*" >&2 && return 1; }
+    sleep 0.02
+  done
+}
+
+# while_it_runs COMMAND...: waits until the command succeeds, and fails if the last background job ends without that.
+while_it_runs() { eventually holds_or_has_ended "$@" && "$@"; }
+holds_or_has_ended() { "$@" || has_ended $!; }
+has_ended() { ! kill -0 "$1" 2>/dev/null; }
+
+# finish PID: waits for a background job, and has its exit code. The session fails if the job does not end.
+finish() {
+  eventually has_ended "$1" || exit 1
+  wait "$1"
+}
+
 # No machine asks for the mesh agent. The digest of the whole program would take long.
 apply() { quorate apply shop.yaml --yes --agent key.pub "$@"; }
 # A plan with changes is a success too.
@@ -51,7 +77,7 @@ edit() {
 
 # cloud METHOD PATH [BODY]: sends a request to the simulated cloud, as its owner would.
 cloud() {
-  curl -fsS -X "$1" --data-binary "${3:-}" "http://$(<clouds)$2" \
+  curl -fsS --max-time "$PATIENCE" -X "$1" --data-binary "${3:-}" "http://$(<clouds)$2" \
     -H 'authorization: AWS4-HMAC-SHA256 Credential=owner/20260101/eu-central-1/ec2/aws4_request'
 }
 fault() { cloud POST /_quorate/faults "faults: [{ do: provider.$1 }]"; }
@@ -65,13 +91,8 @@ start() {
 }
 
 # await WORDS: waits until the server has printed these words, too.
-await() {
-  until grep -qF "$1" server.log; do
-    kill -0 $! || { cat server.log >&2 && return 1; }
-    sleep 0.05
-  done
-}
-stop() { kill $! && wait $!; }
+await() { while_it_runs grep -qF "$1" server.log || { cat server.log >&2 && return 1; }; }
+stop() { kill $! && finish $!; }
 
 # manifest PROVIDERS POOLS [LINE]: writes the manifest.
 manifest() {

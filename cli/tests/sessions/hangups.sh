@@ -16,16 +16,13 @@ held() {
   on_servers
   touch hold
   "${@:2}" quorate -v apply shop.yaml --yes --agent key.pub >"$1" 2>&1 &
-  until [ -e held ]; do
-    kill -0 $!
-    sleep 0.02
-  done
+  while_it_runs test -e held
 }
 
 ends_with() {
   local code=0
   rm hold
-  wait $! || code=$?
+  finish $! || code=$?
   [ "$code" = "$1" ]
 }
 
@@ -46,6 +43,6 @@ cat pipe >/dev/null &
 reader=$!
 held pipe env
 kill $reader
-wait $reader || true
+finish $reader || true
 ends_with 141
 says Cancelled quorate state show --state .quorate/shop --json

@@ -101,11 +101,11 @@ stops_at_once() {
   local line=
   "${@:2}" >output &
   {
-    until [[ $line == *Ctrl-C* ]]; do read -r line; done
+    until [[ $line == *Ctrl-C* ]]; do read -r -t "$PATIENCE" line; done
     kill -s "$1" $!
     read -r -t 60 line
   } <output
-  wait $! && [[ $line == 'stopped after'* ]]
+  finish $! && [[ $line == 'stopped after'* ]]
 }
 mkfifo output
 for signal in {INT,TERM}{,,,,}; do

@@ -70,7 +70,8 @@ refused 'error: provider aws' apply
 edit 'count: 3' 'count: 2'
 [[ $(cloud POST / 'Action=DescribeInstances&Version=2016-11-15&Filter.1.Name=tag:Name&Filter.1.Value.1=shop-a-1') =~ instanceId.(i-[0-9a-f]+) ]]
 cloud POST / "Action=TerminateInstances&Version=2016-11-15&InstanceId.1=${BASH_REMATCH[1]}"
-while [[ $(cloud GET /_quorate/things) == *shutting-down* ]]; do sleep 0.05; done
+is_terminated() { [[ $(cloud GET /_quorate/things) != *shutting-down* ]]; }
+eventually is_terminated
 rm -r machines/shop_a_1
 says 'warning: provider aws' apply
 

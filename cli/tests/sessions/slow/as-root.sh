@@ -4,8 +4,7 @@
 . "${0%/*}/../common.sh"
 
 if [ "$UID" != 0 ] || [ ! -c /dev/net/tun ] || ! unshare --net --mount true; then
-  echo 'SKIPPED: this needs root, namespaces and /dev/net/tun' >&2
-  exit 0
+  skip 'needs root, namespaces and /dev/net/tun'
 fi
 
 agent=(unshare --net --mount sh -c 'mount -t tmpfs run /run && exec "$@"' - quorate mesh run --interface)
@@ -13,10 +12,7 @@ for name in sixteen-bytes-ab 'mesh 0' mesh/0 mesh:0 mesh%d; do
   refused 'use 1 to 15 bytes' "${agent[@]}" "$name"
 done
 "${agent[@]}" fifteen-bytes-a &
-until [ -S "/proc/$!/root/run/wireguard/fifteen-bytes-a.sock" ]; do
-  kill -0 $!
-  sleep 0.05
-done
+while_it_runs test -S "/proc/$!/root/run/wireguard/fifteen-bytes-a.sock"
 grep fifteen-bytes-a "/proc/$!/net/dev"
 stop
 

@@ -3,7 +3,7 @@
 # shellcheck source=../common.sh
 . "${0%/*}/../common.sh"
 
-[ -x /usr/sbin/sshd ] || { echo 'SKIPPED: this needs openssh-server' >&2 && exit 0; }
+[ -x /usr/sbin/sshd ] || skip 'needs openssh-server'
 
 on_servers
 ready() { quorate providers test shop.yaml; }
