@@ -1,6 +1,49 @@
-# shellcheck shell=bash disable=SC2154
-# The steps of bench/create that ci/lab/lib/by-hand.sh lacks: load balancers, add-ons and the kubelets' certificates.
-# Each step starts as soon as it can. Sourced.
+# shellcheck shell=bash disable=SC2034,SC2153,SC2154
+# The cluster of bench/create, made with ssh and kubeadm. Quorate makes only the machines and the mesh. Sourced after
+# ci/lab/lib/kubeadm.sh.
+
+# everywhere COMMAND...: for each machine, all at once.
+everywhere() {
+  local machine pid bad=0 pids=()
+  for machine in "${NODES[@]}"; do
+    "$@" "$machine" &
+    pids+=($!)
+  done
+  for pid in "${pids[@]}"; do wait "$pid" || bad=1; done
+  return "$bad"
+}
+
+admin() { on "$FIRST" kubectl --kubeconfig /etc/kubernetes/admin.conf "$@"; }
+
+all_ready() {
+  local nodes
+  nodes=$(admin get nodes --no-headers --output wide)
+  echo "$nodes"
+  [ "$(awk '$2 == "Ready"' <<<"$nodes" | wc -l)" = "${#NODES[@]}" ]
+}
+
+# Workers need nothing that control planes change when they join.
+join_all() {
+  local worker pid pids=()
+  for worker in "${WORKERS[@]}"; do
+    join "$worker" &
+    pids+=($!)
+  done
+  join "$SECOND" && join "$THIRD" || return 1
+  for pid in "${pids[@]}"; do wait "$pid" || return 1; done
+}
+
+write_machines() {
+  MANIFEST=machines write_manifest COUNT_A=2 COUNT_B=2 COUNT_C=1 TYPE_A=2x2GiB TYPE_B=2x2GiB TYPE_C=2x2GiB \
+    IMAGE="$(ci/lab/images/kubernetes-rootfs)"
+}
+
+machines_prepared() {
+  check "machines from nothing" apply \
+    && check "machines prepared" everywhere prepare \
+    && check "a name for the API server" everywhere name_api \
+    && check "pods' networks routed" everywhere route_pods
+}
 
 BALANCERS=("$CLUSTER"-lb-{a,b,c}-1)
 ADDONS=$LAB/addons-by-hand

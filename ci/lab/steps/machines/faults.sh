@@ -1,14 +1,8 @@
-#!/usr/bin/env bash
-# Faults on real machines while quorate works: what a fault affects fails in time and is named;
-# everything else is done; and when the fault is gone, one apply completes the rest.
+# shellcheck shell=bash disable=SC2034,SC2154
+# Part of ci/lab/lanes/machines: faults occur while Quorate works. What a fault affects fails in time and is named, and everything
+# else is done. When the fault is gone, one apply completes the rest. Sourced.
 #
-# Three providers; b is reached through a proxy of its own, which can be stopped.
-set -uo pipefail
-cd "$(dirname "$0")/../../.." || exit
-. ci/results/record.sh
-record_as faults ci/lab/lanes/faults "$@"
-# shellcheck source=ci/lab/lib/setup.sh
-. ci/lab/lib/setup.sh
+# Provider b is reached through a proxy of its own, which can be stopped.
 
 # Longer than all retries may take together.
 readonly BOUND_S=300
@@ -50,9 +44,11 @@ start_proxy() {
 signal_proxy() { kill "-$1" "$PROXY" && { pkill "-$1" --parent "$PROXY" || true; }; }
 
 stop_proxy() {
+  local code=$?
   [ -z "$KILLER" ] || kill "$KILLER" 2>/dev/null
   [ -z "$PROXY" ] || { signal_proxy CONT && kill "$PROXY"; } 2>/dev/null
   ! mountpoint --quiet "$ROOTS/b" || umount "$ROOTS/b"
+  (exit "$code")
   teardown
 }
 
@@ -100,55 +96,55 @@ name_still_taken() {
   virsh dumpxml "$CLUSTER-b-1" | diff "$LAB/taken" - && virsh --quiet undefine "$CLUSTER-b-1"
 }
 
-setup
-trap stop_proxy EXIT
-start_proxy || exit
+step_faults() {
+  trap stop_proxy EXIT
+  start_proxy || exit
 
-write_three IMAGE=/nowhere/image
-check "an image that is not there" refused_before_start /nowhere/image
-write_three ENDPOINT_B="lxc:///?socket=$LAB/no.sock&roots=$ROOTS/b&forward=open"
-check "a provider that is not there" refused_before_start no.sock
-write_three COUNT_A=300
-check "more machines than addresses" refused_before_start address
-write_three
-check "a foreign domain has the name of a machine" take_name
-check "apply names it" fails_naming "${CLUSTER}[-/]b[-/]1"
-check "the foreign domain is unchanged" name_still_taken
-check "destroyed" destroy
-check "nothing of the cluster is left" nothing_left
+  write_three IMAGE=/nowhere/image
+  check "an image that is not there" refused_before_start /nowhere/image
+  write_three ENDPOINT_B="lxc:///?socket=$LAB/no.sock&roots=$ROOTS/b&forward=open"
+  check "a provider that is not there" refused_before_start no.sock
+  write_three COUNT_A=300
+  check "more machines than addresses" refused_before_start address
+  write_three
+  check "a foreign domain has the name of a machine" take_name
+  check "apply names it" fails_naming "${CLUSTER}[-/]b[-/]1"
+  check "the foreign domain is unchanged" name_still_taken
+  check "destroyed" destroy
+  check "nothing of the cluster is left" nothing_left
 
-signal_proxy STOP
-check "a provider that does not answer" fails_naming "$CLUSTER/[a-z.]*b/" 'respon|time'
-check "the other machines are complete" ping_all "$CLUSTER"-{a,c}-1
-signal_proxy CONT
-check "it answers again: one apply" apply
-check "every machine reaches every other" ping_all "$CLUSTER"-{a,b,c}-1
+  signal_proxy STOP
+  check "a provider that does not answer" fails_naming "$CLUSTER/[a-z.]*b/" 'respon|time'
+  check "the other machines are complete" ping_all "$CLUSTER"-{a,c}-1
+  signal_proxy CONT
+  check "it answers again: one apply" apply
+  check "every machine reaches every other" ping_all "$CLUSTER"-{a,b,c}-1
 
-write_three COUNT_A=2
-check "an open session to a machine" sshd c-1 STOP
-check "its ssh hangs while a machine is added" fails_naming "$CLUSTER/c/1" 'ssh'
-check "the other machines are complete" ping_all "$CLUSTER"-a-{1,2} "$CLUSTER"-b-1
-check "its ssh answers again" sshd c-1 CONT
-check "one apply" apply
-check "every machine reaches every other" ping_all "$CLUSTER"-a-{1,2} "$CLUSTER"-{b,c}-1
+  write_three COUNT_A=2
+  check "an open session to a machine" sshd c-1 STOP
+  check "its ssh hangs while a machine is added" fails_naming "$CLUSTER/c/1" 'ssh'
+  check "the other machines are complete" ping_all "$CLUSTER"-a-{1,2} "$CLUSTER"-b-1
+  check "its ssh answers again" sshd c-1 CONT
+  check "one apply" apply
+  check "every machine reaches every other" ping_all "$CLUSTER"-a-{1,2} "$CLUSTER"-{b,c}-1
 
-write_three COUNT_A=2 COUNT_C=2
-check "a machine dies while it is made" machine_dies c-2
-check "the other machines are complete" ping_all "$CLUSTER"-a-{1,2} "$CLUSTER"-{b,c}-1
-check "one apply" apply
-check "every machine reaches every other" ping_all
-close_ssh
-check "destroyed" destroy
-check "nothing of the cluster is left" nothing_left
+  write_three COUNT_A=2 COUNT_C=2
+  check "a machine dies while it is made" machine_dies c-2
+  check "the other machines are complete" ping_all "$CLUSTER"-a-{1,2} "$CLUSTER"-{b,c}-1
+  check "one apply" apply
+  check "every machine reaches every other" ping_all
+  close_ssh
+  check "destroyed" destroy
+  check "nothing of the cluster is left" nothing_left
 
-write_three
-mount -t tmpfs -o size=24m qlab "$ROOTS/b"
-check "a full disk" fails_naming "$CLUSTER/b/1" 'space'
-check "the other machines are complete" ping_all "$CLUSTER"-{a,c}-1
-umount "$ROOTS/b"
-check "there is room: one apply" apply
-check "every machine reaches every other" ping_all "$CLUSTER"-{a,b,c}-1
-close_ssh
-check "destroyed" destroy
-check "nothing of the cluster is left" nothing_left
-summary
+  write_three
+  mount -t tmpfs -o size=24m qlab "$ROOTS/b"
+  check "a full disk" fails_naming "$CLUSTER/b/1" 'space'
+  check "the other machines are complete" ping_all "$CLUSTER"-{a,c}-1
+  umount "$ROOTS/b"
+  check "there is room: one apply" apply
+  check "every machine reaches every other" ping_all "$CLUSTER"-{a,b,c}-1
+  close_ssh
+  check "destroyed" destroy
+  check "nothing of the cluster is left" nothing_left
+}
