@@ -7,7 +7,7 @@ use crate::args::{InitArgs, StarterDns, StarterProvider, StarterSize};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::units::Money;
 
-/// The newest release that the lab has passed with the current code: see `docs/test-results/lab-cluster.md`.
+/// The newest release that the lab has upgraded a cluster to: see `docs/testing/results.md`.
 const TESTED_KUBERNETES: &str = "1.36.8";
 
 /// One may fail.

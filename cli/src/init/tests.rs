@@ -285,10 +285,9 @@ fn bare_metal_counts_as_the_third_provider() {
 
 #[test]
 fn starter_has_the_release_that_the_lab_upgrades_to() {
-    let results = include_str!("../../../docs/test-results/lab-cluster.md");
-    let run = results.lines().find(|it| it.starts_with("| A |")).unwrap();
+    let record = include_str!("../../../ci/results/records/cluster.upgrade.json");
     let version = asked("--provider aws", &[]).0.unwrap().kubernetes;
-    assert!(run.contains(&format!(" to {version},")), "{run}");
+    assert!(record.contains(&format!(" to {version}\",")), "{record}");
 }
 
 #[test]

@@ -34,8 +34,6 @@ taint_blocked() {
   applied
 }
 
-step_move() { step_types && step_upgrade && step_leave; }
-
 step_types() {
   check "the database is healthy" database_with "$SETTINGS" || return
   change TYPE_W=2x2GiB

@@ -2,7 +2,7 @@
 //!
 //! Nodes that fail together become NotReady when their own Leases expire. Kubernetes taints one that it
 //! notices early, because the zone still looks healthy, and evicts its pods. A real control plane does
-//! the same (`docs/test-results/dump-analysis.md`). The evaluator gives each workload the worse outcome.
+//! the same (`docs/testing/methods.md`). The evaluator gives each workload the worse outcome.
 
 use quorate_manifest::time::Time;
 use quorate_model::scheduling::pod_template;
