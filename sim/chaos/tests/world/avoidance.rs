@@ -94,8 +94,7 @@ fn traffic_avoids_a_degraded_provider_without_flapping_relays() {
         let run = run(cluster(&[]), "2m", &at("rack", fault));
         assert_seconds!(run, "traffic avoids provider rack", [..15]);
         assert_seconds!(run, "traffic returns", []);
-        // Until the vote, heavy loss can look like a failed link.
-        assert_seconds!(run, "relays traffic", [] | [_, ..15] | [_, _, _, ..15]);
+        assert_seconds!(run, "relays traffic", []);
         assert!(
             run.recoveries.iter().all(|it| it.recovery.as_secs() < 15),
             "{fault}: {:?}",

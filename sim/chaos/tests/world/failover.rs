@@ -20,6 +20,7 @@ fn with_failover(manifest: &str, settings: &str) -> String {
 }
 
 /// The cluster of the first manifest is changed to the second one. Then the fault lasts for 90 s.
+/// The clients' timeout is short so that they notice every lost packet, and leaves no time for a TLS handshake.
 fn played([first, second]: [&str; 2], fault: &str) -> RunOutcome {
     let text = format!(
         "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: first,
@@ -134,6 +135,7 @@ fn stateless_pods_of_a_lost_provider_run_elsewhere_within_90_seconds() {
 
 #[test]
 fn clients_do_not_notice_the_broken_pods_of_an_avoided_provider() {
+    // Otherwise the agents avoid the provider themselves, whatever the manifest says.
     let manifest = with_failover(THREE_CLOUDS, "{degraded: false}");
     let avoiding = manifest.replace("type: static", "type: static\n      avoid: true");
     let fault = "do: pods.partition, where: {provider: rack, pick: all}";

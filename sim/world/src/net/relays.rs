@@ -29,9 +29,17 @@ impl SimNet {
         !self.relays.is_empty()
     }
 
+    /// The pairs whose ends use the same relay node, with the lower endpoint first.
+    pub(crate) fn agreed_relays(&self) -> impl Iterator<Item = (EndpointId, EndpointId)> {
+        let relays = self.relays.iter();
+        relays
+            .filter(|((a, b), hub)| a < b && self.relays.get(&(*b, *a)) == Some(hub))
+            .map(|(ends, _)| *ends)
+    }
+
     /// Whether one of the two has a detour to the other.
     #[inline]
-    pub(super) fn is_relayed(&self, a: EndpointId, b: EndpointId) -> bool {
+    pub(crate) fn is_relayed(&self, a: EndpointId, b: EndpointId) -> bool {
         self.has_relays()
             && [(a, b), (b, a)]
                 .iter()

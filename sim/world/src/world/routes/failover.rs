@@ -123,6 +123,9 @@ impl SimWorld {
         if self.failover.is_awake() {
             self.shared.after(TICK, WorldEvent::FailoverTick);
         }
+        let has_relay_change = notes
+            .iter()
+            .any(|it| matches!(it, FailoverNote::Relays(..)));
         self.carry_out_failover(notes);
         let before = self.failover.update_agreed(&self.shared);
         if let Some(before) = &before {
@@ -130,7 +133,7 @@ impl SimWorld {
         }
         let can_write = self.apply_avoidance();
         self.observe_failover(|observer, agents| {
-            if has_news || before.is_some() {
+            if has_news || has_relay_change || before.is_some() {
                 observer.check_avoidance(
                     agents,
                     before.as_ref().unwrap_or(agents.agreed()),

@@ -3,6 +3,7 @@
 use super::{Invariant, Observer};
 use crate::failover::{SimAvoidance, SimFailover};
 use crate::ids::EndpointId;
+use crate::net::SimNet;
 use crate::world::shared::SharedState;
 use quorate_manifest::time::{Span, Time};
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,14 +14,14 @@ const REACTION: Span = Span::from_secs(30);
 /// A fault can explain a new avoidance for this long after its end.
 const AFTERMATH: Span = Span::from_secs(60);
 
-/// Traffic leaves a machine or returns to it at most this often in the window.
+/// Traffic leaves a machine or a direct tunnel, or returns to it at most this often in the window.
 const MAX_SWITCHES: usize = 3;
 const SWITCH_WINDOW: Span = Span::from_secs(600);
 
 /// A path that loses this share of its packets is certainly not healthy, in thousandths.
 const HEAVY_LOSS: u32 = 250;
 
-/// A witness and another machine.
+/// Two machines.
 type Path = (EndpointId, EndpointId);
 
 #[derive(Debug, Clone, Default)]
@@ -31,8 +32,10 @@ pub(super) struct AvoidanceMemory {
     has_cause: bool,
     /// When that was last the case.
     last_cause: Time,
-    /// The dates of each machine's recent switches.
-    switches: BTreeMap<EndpointId, Vec<Time>>,
+    /// The tunnels whose traffic is relayed.
+    relayed: BTreeSet<Path>,
+    /// The dates of each tunnel's recent switches. A machine counts as a tunnel to itself.
+    switches: BTreeMap<Path, Vec<Time>>,
 }
 
 impl Observer<'_> {
@@ -67,7 +70,12 @@ impl Observer<'_> {
             );
             self.violate(Invariant::Avoidance, text);
         }
-        self.check_switches(&avoided.machines ^ &before.machines, &faulty);
+        let switched = avoided.machines.symmetric_difference(&before.machines);
+        let mut switched: Vec<Path> = switched.map(|it| (*it, *it)).collect();
+        if self.world.manifest.spec.avoids_degraded() {
+            switched.extend(self.monitor.memory.avoidance.switched_relays(&shared.net));
+        }
+        self.check_switches(switched, &faulty);
         let mut breaches = Vec::new();
         if !is_slow {
             breaches.extend(second_provider(shared, agents, &paths));
@@ -93,27 +101,32 @@ impl Observer<'_> {
     }
 
     /// A fault at another provider can force traffic to return early, so it restarts the count.
-    fn check_switches(&mut self, switched: BTreeSet<EndpointId>, faulty: &[Path]) {
+    fn check_switches(&mut self, switched: Vec<Path>, faulty: &[Path]) {
         let shared = self.world.shared;
         let switches = &mut self.monitor.memory.avoidance.switches;
-        for machine in switched {
-            switches.entry(machine).or_default().push(shared.date());
+        for tunnel in switched {
+            switches.entry(tunnel).or_default().push(shared.date());
         }
-        switches.retain(|machine, dates| {
-            let is_near = |it| shared.provider_of(it) == shared.provider_of(*machine);
+        let has_all_faults = |machine| {
+            let is_near = |it| shared.provider_of(it) == shared.provider_of(machine);
+            let mut paths = faulty.iter();
+            paths.all(|(a, b)| (is_near(*a) || is_near(*b)) && shared.runs(*b))
+        };
+        switches.retain(|(one, other), dates| {
             dates.retain(|it| shared.date().since(*it) < SWITCH_WINDOW);
-            !dates.is_empty()
-                && faulty
-                    .iter()
-                    .all(|(a, b)| (is_near(*a) || is_near(*b)) && shared.runs(*b))
+            !dates.is_empty() && (has_all_faults(*one) || has_all_faults(*other))
         });
-        if let Some((machine, _)) = switches
+        if let Some((&(one, other), _)) = switches
             .iter()
             .find(|(_, dates)| dates.len() > MAX_SWITCHES)
         {
-            let label = shared.label(*machine);
+            let traffic = if one == other {
+                format!("to {}", shared.label(one))
+            } else {
+                format!("between {} and {}", shared.label(one), shared.label(other))
+            };
             let text = format!(
-                "traffic to {label} switched more than {MAX_SWITCHES} times in {SWITCH_WINDOW}"
+                "traffic {traffic} switched more than {MAX_SWITCHES} times in {SWITCH_WINDOW}"
             );
             self.violate(Invariant::Avoidance, text);
         }
@@ -144,6 +157,16 @@ impl AvoidanceMemory {
         let is_recent = now <= self.last_cause + AFTERMATH;
         self.has_cause = has_cause || (is_slow && is_recent);
         is_recent
+    }
+
+    /// Returns the tunnels whose traffic has moved to a relay node, or back, since the last call.
+    fn switched_relays(&mut self, net: &SimNet) -> Vec<Path> {
+        let returned = self
+            .relayed
+            .extract_if(.., |(a, b)| !net.is_relayed(*a, *b));
+        let mut switched: Vec<Path> = returned.collect();
+        switched.extend(net.agreed_relays().filter(|it| self.relayed.insert(*it)));
+        switched
     }
 
     fn record_breaches(&mut self, now: Time, breaches: Vec<String>) {
