@@ -231,7 +231,7 @@ mod tests {
         };
         if !isolated("nft --version; curl --version; ip -V", "").is_ok_and(|it| it.status.success())
         {
-            eprintln!("SKIPPED: needs root, nftables, iproute2 and curl");
+            quorate_testing::skip("needs root, nftables, iproute2 and curl");
             return;
         }
         // The server of this test stands in for the service.

@@ -121,7 +121,7 @@ mod tests {
     #[ignore = "needs ssh-keygen"]
     fn advised_commands_remove_the_old_key() {
         if Command::new("ssh-keygen").arg("-?").output().is_err() {
-            eprintln!("SKIPPED: needs ssh-keygen in the PATH");
+            quorate_testing::skip("needs ssh-keygen in the PATH");
             return;
         }
         let folder = tempfile::tempdir().unwrap();

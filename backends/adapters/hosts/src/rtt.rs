@@ -83,7 +83,7 @@ mod tests {
             .output()
             .is_ok();
         if !there {
-            eprintln!("SKIPPED: apt-get install iputils-ping");
+            quorate_testing::skip("apt-get install iputils-ping");
             return;
         }
         let output = output("127.0.0.1 127.0.0.2 127.0.0.3", 5);

@@ -142,11 +142,13 @@ impl AgentProcess {
     fn stop(mut self) -> Output {
         let pid = self.agent.id().to_string();
         ran(Command::new("kill").args(["-TERM", &pid]));
+        let _watchdog = quorate_testing::Watchdog::start(&self.agent);
         self.agent.wait().expect("its end");
         self.ended()
     }
 
     fn ended(self) -> Output {
+        let _watchdog = quorate_testing::Watchdog::start(&self.agent);
         self.agent.wait_with_output().expect("its output")
     }
 }
@@ -215,7 +217,7 @@ impl Drop for NamespaceLab {
 /// Runs a test in a lab, or says what is missing.
 fn in_lab(test: &str, body: impl FnOnce(&NamespaceLab)) {
     match missing() {
-        Some(what) => eprintln!("SKIPPED: this test needs {what}"),
+        Some(what) => quorate_testing::skip(format_args!("needs {what}")),
         None => body(&NamespaceLab::new(test)),
     }
 }

@@ -62,7 +62,7 @@ async fn advice_on_the_access_key_helps() {
 #[ignore = "needs moto: run `ci/vendors/cloud-contract moto`"]
 async fn route53_works_with_moto() {
     let Ok(endpoint) = std::env::var("QUORATE_MOTO") else {
-        eprintln!("SKIPPED: needs moto, which `ci/vendors/cloud-contract moto` starts");
+        quorate_testing::skip_outside("ci/vendors/cloud-contract", "needs moto");
         return;
     };
     let (ours, other) = (adapter(&endpoint, 1), adapter(&endpoint, 2));
@@ -135,7 +135,7 @@ fn mistakes(model: &Value, shape: &str, found: &XmlElement) -> Vec<String> {
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn route53_requests_match_the_service_description() {
     let Some(folder) = std::env::var_os("QUORATE_SPECS") else {
-        eprintln!("SKIPPED: set QUORATE_SPECS to the folder of the vendors' contract files");
+        quorate_testing::skip(quorate_testing::NO_SPECS);
         return;
     };
     let path = std::path::Path::new(&folder).join("aws/route53.service-2.json.gz");

@@ -257,7 +257,7 @@ fn mistakes(body: &Value, model: &Value, schema: &Value) -> Vec<String> {
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn azure_dns_requests_match_the_models() {
     let Some(folder) = std::env::var_os("QUORATE_SPECS") else {
-        eprintln!("SKIPPED: set QUORATE_SPECS to the folder of the vendors' contract files");
+        quorate_testing::skip(quorate_testing::NO_SPECS);
         return;
     };
     let file = std::path::PathBuf::from(folder).join("azure/arm.schema.json");

@@ -18,7 +18,9 @@ fn servers() -> Vec<(&'static str, Daemon)> {
     let all = [("bind9", bind()), ("knot", knot())];
     let there = |(name, server): (&'static str, Option<Daemon>)| {
         if server.is_none() {
-            eprintln!("SKIPPED: {name} is not installed: apt-get install {name}");
+            quorate_testing::skip(format_args!(
+                "{name} is not installed: apt-get install {name}"
+            ));
         }
         Some((name, server?))
     };

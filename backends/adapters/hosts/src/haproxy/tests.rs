@@ -70,7 +70,7 @@ fn taken(text: &str) -> Option<Result<(), String>> {
     let path = std::env::var("PATH").unwrap_or_default();
     command.env("PATH", format!("{path}:/usr/sbin:/sbin"));
     let Ok(output) = command.arg("-c").arg("-f").arg(file.path()).output() else {
-        eprintln!("SKIPPED: no haproxy here (apt install haproxy)");
+        quorate_testing::skip("no haproxy here (apt install haproxy)");
         return None;
     };
     let said = String::from_utf8_lossy(&output.stderr).into_owned();

@@ -23,7 +23,7 @@ pub(crate) fn program(name: &str, package: &str) -> Option<PathBuf> {
         .map(|folder| Path::new(folder).join(name))
         .find(|p| p.exists());
     if found.is_none() {
-        eprintln!("SKIPPED: no {name} here (apt install {package})");
+        quorate_testing::skip(format_args!("no {name} here (apt install {package})"));
     }
     found
 }

@@ -88,7 +88,7 @@ impl TestNetwork {
         program("wireguard-go", "wireguard-go")?;
         program("ping", "iputils-ping")?;
         let Some(number) = reserve_subnet() else {
-            eprintln!("SKIPPED: no bridge can be made here (run as root with CAP_NET_ADMIN)");
+            quorate_testing::skip("no bridge can be made here (run as root with CAP_NET_ADMIN)");
             return None;
         };
         let (bridge, prefix) = (bridge_of(number), format!("qhosts-{number}-"));

@@ -45,7 +45,9 @@ const UNTIL_REMOVED: &str = "echo >\"$Q_AT\"; while [ -e \"$Q_AT\" ]; do sleep 0
 
 /// Waits until a file exists.
 async fn exists(path: &std::path::Path) {
+    let deadline = quorate_testing::Deadline::start("the file exists");
     while !path.exists() {
+        deadline.check();
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
 }
@@ -377,7 +379,7 @@ async fn full_disk_is_a_quota_error() {
         .unwrap()
         .success()
     {
-        eprintln!("SKIPPED: tmpfs cannot be mounted here (run as root with CAP_SYS_ADMIN)");
+        quorate_testing::skip("tmpfs cannot be mounted here (run as root with CAP_SYS_ADMIN)");
         return;
     }
     let job =

@@ -169,7 +169,10 @@ fn installed_containerd_accepts_the_settings() {
     let there = |program: &str| Command::new(program).arg("--version").output().is_ok();
     let root = fs::read_to_string("/proc/self/status").is_ok_and(|s| s.contains("\nUid:\t0\t"));
     if !there("containerd") || !there("ctr") || !root {
-        eprintln!("SKIPPED: needs root, and containerd in the PATH");
+        quorate_testing::skip_outside(
+            "ci/interop/releases",
+            "needs root, and containerd in the PATH",
+        );
         return;
     }
     let newest = "Q_KUBERNETES=1.35.2 Q_CONTAINERD_REQUIRED=99.0.0 Q_CONTAINERD_TESTED=

@@ -65,7 +65,7 @@ fn haproxy_reload_succeeds_only_if_the_new_worker_serves() {
         .args(["-c", "PATH=$PATH:/usr/sbin; haproxy -v"])
         .output();
     if !root || !found.expect("there is a shell").status.success() {
-        eprintln!("SKIPPED: needs root, and haproxy (apt install haproxy)");
+        quorate_testing::skip("needs root, and haproxy (apt install haproxy)");
         return;
     }
     let (proxy, own) = (TestProxy::new(), Loopback::reserve());

@@ -151,7 +151,7 @@ mod tests {
         const INSIDE: &str = "QUORATE_TEST_IN_NAMESPACE";
         if std::env::var_os(INSIDE).is_none() {
             if run("unshare --net conntrack --count", "").await.is_err() {
-                return println!("SKIPPED: it needs root and conntrack");
+                return quorate_testing::skip("needs root and conntrack");
             }
             let mut again = std::process::Command::new("unshare");
             again.arg("--net").arg(std::env::current_exe().unwrap());

@@ -48,7 +48,7 @@ fn sh(text: &str) -> bool {
 impl TestNamespace {
     fn new() -> Option<Self> {
         if !sh("python3 -c 'import select, socket'") {
-            eprintln!("SKIPPED: the server in the namespace needs python3");
+            quorate_testing::skip("the server in the namespace needs python3");
             return None;
         }
         // A name belongs to whoever has made the namespace, and the addresses follow from it. One that a
@@ -57,7 +57,7 @@ impl TestNamespace {
         let first = std::process::id() as u8;
         let mut thirds = (0..=u8::MAX).map(|offset| first.wrapping_add(offset));
         let Some(third) = thirds.find(make) else {
-            eprintln!("SKIPPED: network namespaces need root and iproute2");
+            quorate_testing::skip("network namespaces need root and iproute2");
             return None;
         };
         let name = format!("qdrill{third}");
@@ -70,7 +70,7 @@ impl TestNamespace {
         ));
         if !made {
             sh(&format!("ip link del {name}; ip netns del {name}"));
-            eprintln!("SKIPPED: network namespaces need root, iproute2 and nftables");
+            quorate_testing::skip("network namespaces need root, iproute2 and nftables");
             return None;
         }
         // It answers on two ports; the port of ssh is never blocked.
@@ -203,7 +203,9 @@ async fn delay_script_delays_packets_or_names_what_is_missing() {
             assert!(sh(&prio));
         }
         Err(InjectError::Unsupported(why)) => {
-            eprintln!("SKIPPED: {why}; it needs a kernel with sch_prio and sch_netem");
+            quorate_testing::skip(format_args!(
+                "{why}; it needs a kernel with sch_prio and sch_netem"
+            ));
             assert!(why.to_string().contains("this kernel has no"), "{why}");
         }
         Err(other) => panic!("{other}"),
@@ -268,8 +270,8 @@ impl TestContainer {
             container: true,
         });
         if !made {
-            eprintln!(
-                "SKIPPED: no container can be made; `ci/lab/tools/libvirt start` brings libvirt"
+            quorate_testing::skip(
+                "no container can be made; `ci/lab/tools/libvirt start` brings libvirt",
             );
             return None;
         }
@@ -341,7 +343,7 @@ async fn inject_and_undo_work_on_a_container() {
                 .expect("it can be undone twice");
         }
         Err(InjectError::Unsupported(why)) => {
-            eprintln!("SKIPPED: containers cannot be paused here: {why}")
+            quorate_testing::skip(format_args!("containers cannot be paused here: {why}"))
         }
         Err(other) => panic!("{other}"),
     }
@@ -392,6 +394,7 @@ impl TestProcess {
             .arg(format!("{} 600 & wait; sleep 600", name.display()))
             .stderr(Stdio::null())
             .spawn()
+            .inspect_err(|_| quorate_testing::skip("process namespaces need root and unshare(1)"))
             .ok()?;
         let mut found = None;
         wait_until("the process runs, or cannot", || {
@@ -399,7 +402,7 @@ impl TestProcess {
             found.is_some() || outer.try_wait().unwrap().is_some()
         });
         let Some(pid) = found else {
-            eprintln!("SKIPPED: process namespaces need root and unshare(1)");
+            quorate_testing::skip("process namespaces need root and unshare(1)");
             return None;
         };
         Some(Self {

@@ -289,7 +289,7 @@ async fn stop_and_start(ours: &AwsAdapter, address: SocketAddr, wait: impl Fn())
 async fn ec2_works_with_moto() {
     let given = ["QUORATE_MOTO", "QUORATE_MOTO_KEY"].map(std::env::var);
     let [Ok(endpoint), Ok(key)] = given else {
-        eprintln!("SKIPPED: needs moto, which `ci/vendors/cloud-contract moto` starts");
+        quorate_testing::skip_outside("ci/vendors/cloud-contract", "needs moto");
         return;
     };
     let parameter = "ami-amazon-linux-latest/amzn2-ami-hvm-x86_64-gp2";
@@ -300,7 +300,7 @@ async fn ec2_works_with_moto() {
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn ec2_requests_and_answers_match_the_service_description() {
     let Some(folder) = std::env::var_os("QUORATE_SPECS") else {
-        eprintln!("SKIPPED: set QUORATE_SPECS to the folder of the vendors' contract files");
+        quorate_testing::skip(quorate_testing::NO_SPECS);
         return;
     };
     let path = std::path::Path::new(&folder).join("aws/ec2.service-2.json.gz");

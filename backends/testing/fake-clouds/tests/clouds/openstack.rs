@@ -130,7 +130,7 @@ async fn a_deleted_network_takes_its_parts_along() {
 async fn real_services_conform() {
     // Those variables alone may belong to a cloud that somebody uses.
     if std::env::var_os("QUORATE_OPENSTACK").is_none() {
-        eprintln!("SKIPPED: needs a real cloud, which ci/vendors/openstack starts");
+        quorate_testing::skip_outside("ci/vendors/openstack", "needs a real cloud");
         return;
     }
     let real = VendorFixture {

@@ -20,7 +20,7 @@ impl OpenApiContract {
     /// message if the files are missing.
     pub(crate) fn read(document: &str, drift: Option<&str>) -> Option<Self> {
         let Some(specs) = std::env::var_os("QUORATE_SPECS") else {
-            eprintln!("SKIPPED: set QUORATE_SPECS to the folder of the vendors' contract files");
+            quorate_testing::skip(quorate_testing::NO_SPECS);
             return None;
         };
         let read = |name: &str| -> Value {

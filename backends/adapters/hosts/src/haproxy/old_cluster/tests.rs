@@ -45,7 +45,7 @@ fn real_haproxy_shifts_traffic_between_two_clusters() {
     let needs = "PATH=$PATH:/usr/sbin; [ $(id -u) = 0 ] && haproxy -v && socat -V && openssl version && python3 -V";
     let found = Command::new("sh").args(["-c", needs]).output().unwrap();
     if !found.status.success() {
-        eprintln!("SKIPPED: needs root, haproxy, socat, openssl and python3");
+        quorate_testing::skip("needs root, haproxy, socat, openssl and python3");
         return;
     }
     let own = Loopback::reserve();

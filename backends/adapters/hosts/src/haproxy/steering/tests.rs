@@ -12,7 +12,7 @@ fn real_haproxy_prefers_local_backends_and_follows_the_agent() {
     let needs = "PATH=$PATH:/usr/sbin; haproxy -v && python3 -V";
     let found = Command::new("sh").args(["-c", needs]).output().unwrap();
     if !found.status.success() {
-        return eprintln!("SKIPPED: needs haproxy and python3");
+        return quorate_testing::skip("needs haproxy and python3");
     }
     let hosts = [(); 4].map(|()| Loopback::reserve());
     let nodes = hosts.each_ref().map(|it| it.ip().to_string());

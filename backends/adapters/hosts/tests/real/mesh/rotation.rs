@@ -76,7 +76,9 @@ async fn dead_man(world: &MeshLab, node: &TestMachine, facts: &[MeshPeer]) {
     {
         let mut rotation = Box::pin(rotation);
         let switched = async {
+            let deadline = quorate_testing::Deadline::start("the key changes");
             while key() == old {
+                deadline.check();
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
         };

@@ -33,7 +33,7 @@ async fn make_links_usr_and_copies_the_rest() {
     let image = image(folder.path());
     let root = folder.path().join("roots/shop-1/shop_w_1");
     if fs::metadata("/proc/self").unwrap().uid() != 0 {
-        return eprintln!("SKIPPED: only root can change the owner of a file");
+        return quorate_testing::skip("only root can change the owner of a file");
     }
     let user = "me";
     let given = delivery(user);
@@ -102,7 +102,7 @@ async fn make_creates_a_user_that_the_image_lacks() {
     let folder = tempfile::tempdir().unwrap();
     let image = image(folder.path());
     if fs::metadata("/proc/self").unwrap().uid() != 0 {
-        return eprintln!("SKIPPED: only root can change the owner of a file");
+        return quorate_testing::skip("only root can change the owner of a file");
     }
     let root = folder.path().join("roots/shop-1/shop_w_1");
     make(&root, &image, &delivery("ops")).await.unwrap();

@@ -45,8 +45,8 @@ fn image(folder: &Path) -> Option<String> {
 
 /// A folder, an image and a URI for containers; `None` and a message if this machine cannot run
 /// them.
-async fn lxc(test: &str) -> Option<(tempfile::TempDir, String, String)> {
-    if !libvirt_is_here(test) {
+async fn lxc() -> Option<(tempfile::TempDir, String, String)> {
+    if !libvirt_is_here() {
         return None;
     }
     let folder = tempfile::Builder::new()
@@ -56,17 +56,16 @@ async fn lxc(test: &str) -> Option<(tempfile::TempDir, String, String)> {
     // The containers' users must be able to enter it.
     fs::set_permissions(folder.path(), fs::Permissions::from_mode(0o755)).unwrap();
     let Some(image) = image(&folder.path().join("image")) else {
-        eprintln!("SKIPPED {test}: no static busybox: install busybox-static");
+        quorate_testing::skip("no static busybox: install busybox-static");
         return None;
     };
     let roots = folder.path().join("roots").display().to_string();
     let uri = format!("lxc:///system?forward=open&roots={roots}");
     let target = LibvirtUri::parse(&uri).unwrap();
     if let Err(error) = HypervisorSession::open(&target, "ssh").await {
-        eprintln!(
-            "SKIPPED {test}: no containers ({error}): install \
-             libvirt-daemon-driver-lxc and be root"
-        );
+        quorate_testing::skip(format_args!(
+            "no containers ({error}): install libvirt-daemon-driver-lxc and be root"
+        ));
         return None;
     }
     Some((folder, image, uri))
@@ -75,7 +74,7 @@ async fn lxc(test: &str) -> Option<(tempfile::TempDir, String, String)> {
 #[tokio::test]
 #[ignore = "needs root and libvirt with containers"]
 async fn containers_pass_the_conformance_suite() {
-    let Some((folder, image, uri)) = lxc("conformance on lxc:///system").await else {
+    let Some((folder, image, uri)) = lxc().await else {
         return;
     };
     let cluster = cluster("c");
@@ -90,7 +89,7 @@ async fn containers_pass_the_conformance_suite() {
 #[tokio::test]
 #[ignore = "needs root and libvirt with containers"]
 async fn a_started_container_has_its_address_keys_and_tun_device() {
-    let Some((folder, image, uri)) = lxc("the inside of a container").await else {
+    let Some((folder, image, uri)) = lxc().await else {
         return;
     };
     let cluster = cluster("i");
@@ -162,7 +161,7 @@ fn virsh(words: &[&str]) {
 #[tokio::test]
 #[ignore = "needs root and libvirt with containers"]
 async fn leftovers_of_containers_are_listed_and_deleted() {
-    let Some((folder, image, uri)) = lxc("leftovers of containers").await else {
+    let Some((folder, image, uri)) = lxc().await else {
         return;
     };
     let cluster = cluster("l");
@@ -223,7 +222,7 @@ async fn leftovers_of_containers_are_listed_and_deleted() {
 #[tokio::test]
 #[ignore = "needs root and libvirt with containers"]
 async fn a_container_boots_again_with_its_files_and_its_address() {
-    let Some((folder, image, uri)) = lxc("start and restart of a container").await else {
+    let Some((folder, image, uri)) = lxc().await else {
         return;
     };
     let cluster = cluster("r");
@@ -281,7 +280,7 @@ fn answers(address: Ipv4Addr) -> bool {
 #[tokio::test]
 #[ignore = "needs root, libvirt with containers, iproute2 and nftables"]
 async fn machines_of_a_simulated_cloud_have_the_given_addresses() {
-    let Some((folder, image, uri)) = lxc("machines of a simulated cloud").await else {
+    let Some((folder, image, uri)) = lxc().await else {
         return;
     };
     let prefix = cluster("s");

@@ -171,7 +171,9 @@ async fn a_new_connection_replaces_one_that_stopped_answering() {
     ask(&libvirt, Verb::Create, net).await.unwrap();
     daemon.state.lock().unwrap().mute = true;
     let heard = async {
+        let deadline = quorate_testing::Deadline::start("the request arrives");
         while daemon.state.lock().unwrap().ignored == 0 {
+            deadline.check();
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };

@@ -14,13 +14,12 @@ use std::sync::atomic::{AtomicU8, Ordering};
 const SOCKET: &str = "/var/run/libvirt/libvirt-sock";
 
 /// Whether libvirt runs on this machine; prints a message if it does not.
-pub(super) fn libvirt_is_here(test: &str) -> bool {
+pub(super) fn libvirt_is_here() -> bool {
     let here = std::os::unix::net::UnixStream::connect(SOCKET).is_ok();
     if !here {
-        eprintln!(
-            "SKIPPED {test}: no libvirt behind {SOCKET}: install libvirt-daemon-system, \
-             start libvirtd"
-        );
+        quorate_testing::skip(format_args!(
+            "no libvirt behind {SOCKET}: install libvirt-daemon-system, start libvirtd"
+        ));
     }
     here
 }
@@ -33,7 +32,9 @@ pub(super) fn cluster(what: &str) -> String {
 /// The third number of 10.219.N.0/24, where this host has no network, also none that a killed test has left.
 pub(super) fn free_network() -> u8 {
     static COUNT: AtomicU8 = AtomicU8::new(0);
+    let deadline = quorate_testing::Deadline::start("a network is free");
     loop {
+        deadline.check();
         // Runs begin at different numbers.
         let number = (std::process::id() as u8).wrapping_add(COUNT.fetch_add(1, Ordering::Relaxed));
         // Only an address of this host can be bound.
@@ -46,7 +47,7 @@ pub(super) fn free_network() -> u8 {
 #[tokio::test]
 #[ignore = "needs a running libvirt"]
 async fn the_mock_of_libvirt_passes_the_conformance_suite() {
-    if !libvirt_is_here("conformance on test:///default") {
+    if !libvirt_is_here() {
         return;
     }
     let cluster = cluster("t");
@@ -76,7 +77,7 @@ pub(super) async fn remove(libvirt: &LibvirtAdapter, resources: &[&Arc<Resource>
 #[tokio::test]
 #[ignore = "needs a running libvirt"]
 async fn create_reports_a_full_network() {
-    if !libvirt_is_here("addresses on test:///default") {
+    if !libvirt_is_here() {
         return;
     }
     let cluster = cluster("a");
@@ -104,7 +105,7 @@ async fn create_reports_a_full_network() {
 #[tokio::test]
 #[ignore = "needs a running libvirt"]
 async fn preflight_names_each_problem() {
-    if !libvirt_is_here("preflight") {
+    if !libvirt_is_here() {
         return;
     }
     let cluster = cluster("p");
@@ -157,7 +158,7 @@ fn ssh(folder: &Path, script: &str) -> String {
 #[tokio::test]
 #[ignore = "needs a running libvirt"]
 async fn libvirt_is_reached_through_ssh() {
-    if !libvirt_is_here("libvirt through ssh") {
+    if !libvirt_is_here() {
         return;
     }
     let folder = tempfile::tempdir().unwrap();

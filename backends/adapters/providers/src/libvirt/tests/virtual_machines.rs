@@ -31,20 +31,21 @@ fn virsh(words: &[&str]) -> String {
 }
 
 impl TestPool {
-    async fn new(name: &str, test: &str) -> Option<Self> {
-        if !libvirt_is_here(test) {
+    async fn new(name: &str) -> Option<Self> {
+        if !libvirt_is_here() {
             return None;
         }
         let target = LibvirtUri::parse("qemu:///system").unwrap();
         if let Err(error) = HypervisorSession::open(&target, "ssh").await {
-            eprintln!(
-                "SKIPPED {test}: no virtual machines ({error}): install \
-                 libvirt-daemon-driver-qemu and qemu-system-x86"
-            );
+            quorate_testing::skip(format_args!(
+                "no virtual machines ({error}): install libvirt-daemon-driver-qemu and qemu-system-x86"
+            ));
             return None;
         }
         if !Path::new(VIRTLOGD).exists() {
-            eprintln!("SKIPPED {test}: no {VIRTLOGD}: start virtlogd, which QEMU's output goes to");
+            quorate_testing::skip(format_args!(
+                "no {VIRTLOGD}: start virtlogd, which QEMU's output goes to"
+            ));
             return None;
         }
         let folder = tempfile::Builder::new()
@@ -65,7 +66,7 @@ impl TestPool {
             ])
             .status();
         if !made.is_ok_and(|status| status.success()) {
-            eprintln!("SKIPPED {test}: no qemu-img: install qemu-utils");
+            quorate_testing::skip("no qemu-img: install qemu-utils");
             return None;
         }
         let name = cluster(name);
@@ -92,7 +93,7 @@ impl Drop for TestPool {
 #[tokio::test]
 #[ignore = "needs libvirt with QEMU"]
 async fn virtual_machines_pass_the_conformance_suite() {
-    let Some(pool) = TestPool::new("pq", "conformance on qemu:///system").await else {
+    let Some(pool) = TestPool::new("pq").await else {
         return;
     };
     let cluster = cluster("q");
@@ -108,7 +109,7 @@ async fn virtual_machines_pass_the_conformance_suite() {
 #[tokio::test]
 #[ignore = "needs libvirt with QEMU"]
 async fn a_virtual_machine_gets_a_complete_seed() {
-    let Some(pool) = TestPool::new("ps", "the seed of a virtual machine").await else {
+    let Some(pool) = TestPool::new("ps").await else {
         return;
     };
     let cluster = cluster("s");

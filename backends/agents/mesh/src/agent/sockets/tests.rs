@@ -108,11 +108,11 @@ fn datagrams_above_the_mtu_arrive_in_fragments() {
     let command = command.args(["--net", "sh", "-c", script]).arg(program);
     let output = match command.output() {
         Ok(output) => output,
-        Err(_) => return eprintln!("SKIPPED: this test needs unshare (package util-linux)"),
+        Err(_) => return quorate_testing::skip("needs unshare (package util-linux)"),
     };
     let said = String::from_utf8_lossy(&output.stderr);
     if said.contains("unshare failed") {
-        return eprintln!("SKIPPED: this test needs root, to make a namespace");
+        return quorate_testing::skip("needs root, to make a namespace");
     }
     let shown = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success(), "{shown}{said}");
