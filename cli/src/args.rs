@@ -141,9 +141,9 @@ pub(crate) struct LogArgs {
 pub(crate) enum Command {
     /// Create a starter manifest
     ///
-    /// Writes a small manifest that you can apply as it is, and tells you which failures the
-    /// cluster survives. It also writes `quorate.schema.json` for your editor. In a terminal, it
-    /// prompts for the values that you omit.
+    /// The command writes a small manifest that you can apply as it is, and tells you which
+    /// failures the cluster survives. It also writes `quorate.schema.json` for your editor. In a
+    /// terminal, it prompts for the values that you omit.
     ///
     /// With three providers, the cluster survives the loss of any one of them, as long as a
     /// different provider hosts the DNS zone. If one of the three is `bare-metal`, your first host
@@ -200,6 +200,9 @@ pub(crate) enum Command {
     #[command(after_help = CHAOS_CODES)]
     Chaos(Box<ChaosArgs>),
     /// Replay one simulated run, or the decisions of real runs, and print each event
+    ///
+    /// With `--journal`, a run that another release of Quorate decided differently is listed and
+    /// skipped. The state keeps the observations of the last 50 runs, up to 32 MB.
     #[command(after_help = CHAOS_CODES)]
     Replay(ReplayArgs),
     /// Report a design's capacity, availability and cost, and which failures it survives

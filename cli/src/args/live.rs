@@ -72,6 +72,10 @@ pub(crate) enum LiveCommand {
     /// The JSON output contains everything that `quorate plan --observed` needs. Its list
     /// `unfinished` has an object for each operation, with the fields `kind`, `unknown`, `what`,
     /// `command` (or `null`), `fix` and `blocks_changes`.
+    ///
+    /// The command does not wait for machines that the other machines cannot reach either, or for
+    /// their provider's API, and reports what it could not read as unknown. With `--no-mesh`, it
+    /// waits for the usual timeouts.
     #[command(after_help = STATUS_CODES)]
     Status(StatusArgs),
     /// Open a shell on a machine, or run a command there
@@ -126,6 +130,9 @@ pub(crate) enum LiveCommand {
     ///
     /// `--to` replaces an existing kubeconfig only if it looks like one that Quorate wrote, with
     /// one cluster and a client certificate.
+    ///
+    /// Only the certificates and the key are read from a control plane node. Addresses and names
+    /// come from the manifest, so a compromised machine cannot redirect your client.
     Kubeconfig(KubeconfigArgs),
     /// Print the Kubernetes objects for a manifest: pod placement, disruption budgets, storage
     /// classes
@@ -154,6 +161,10 @@ pub(crate) enum LiveCommand {
     #[command(subcommand)]
     Dns(DnsCommand),
     /// Run a scenario on real machines, check its expectations, and undo every fault
+    ///
+    /// A scenario with `skipQuietTime` is rejected. A drill waits up to five minutes for all nodes
+    /// to be Ready and for etcd to have a leader, and first reverts the faults that an earlier
+    /// drill left behind.
     #[command(after_help = DRILL_CODES)]
     Drill(DrillArgs),
     /// Run a simulated cloud, to test programs that use a cloud's API
@@ -178,15 +189,31 @@ pub(crate) struct StandbyArgs {
 #[derive(Debug, Subcommand)]
 pub(crate) enum TrafficCommand {
     /// Set `avoid: true` on a provider in the manifest, and apply the change
+    ///
+    /// The field is written to the manifest itself, never to a file that it extends.
     #[command(after_help = APPLY_CODES)]
     Avoid(TrafficArgs),
     /// Remove `avoid` from a provider in the manifest, and apply the change
     #[command(after_help = APPLY_CODES)]
     Restore(TrafficArgs),
     /// Move a share of the traffic from the old cluster to this one, data first
+    ///
+    /// A shift starts only if every load balancer responds. It returns to 0% if a listener has no
+    /// healthy backend in the new cluster, or if a load balancer stops responding, but it keeps the
+    /// share if the old cluster is unhealthy too, or if no load balancer responds. A lower share is
+    /// set in one step.
+    ///
+    /// Until a shift to 0% has drained the new cluster and found the old one healthy, a listener
+    /// without a healthy backend in the old cluster still uses the new one. The share outlasts the
+    /// removal of `oldCluster`.
     #[command(after_help = APPLY_CODES)]
     Shift(ShiftArgs),
     /// Make the data sets writable in the old or the new cluster, without moving traffic
+    ///
+    /// Ctrl-C takes effect only while writes are not paused. If you reverse an unfinished
+    /// switchover before the promotion, the source is reopened; later, the switchover is completed
+    /// and then reversed. After an interruption, the next switchover first waits for
+    /// `commandTimeout`.
     #[command(after_help = APPLY_CODES)]
     Switchover(SwitchoverArgs),
     /// Show the share, the open connections and the writable side of each data set

@@ -13,6 +13,9 @@ pub(crate) struct StateDirArgs {
 #[derive(Debug, Subcommand)]
 pub(crate) enum StateCommand {
     /// Show the stored runs, machines and mesh peers
+    ///
+    /// The list does not say who ran a command. For an audit trail, apply changes from a CI job.
+    /// With `--json`, start and end times are in Unix milliseconds.
     Show {
         #[command(flatten)]
         dir: StateDirArgs,

@@ -1,5 +1,9 @@
 //! Rehearses a migration: the real procedure moves to the new cluster and back in a model, once for each failure at
 //! each of its steps. The model judges a run by what its clients see, and shares no rule with the procedure.
+//!
+//! A run fails if both sides are writable, an acknowledged write is lost, writes stay paused, traffic moves before the
+//! data, an unhealthy cluster keeps its share, or the migration cannot be completed after a repair. Pauses assume 100
+//! ms for each command and 500 ms for a restart.
 
 mod database;
 mod fault;

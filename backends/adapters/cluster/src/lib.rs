@@ -4,6 +4,9 @@
 //! It answers the engine's calls for the cluster, one request and one answer each. API servers and
 //! etcd are reached through an ssh tunnel to a control plane, so Quorate can run anywhere. The
 //! engine decides when to call, in which order, and what to do about an error.
+//!
+//! Responses of machines are treated only as data. Those over SSH, from etcd and from providers have a size limit;
+//! those from the Kubernetes API have only a time limit.
 
 mod access;
 pub mod addons;

@@ -1,4 +1,7 @@
 //! Installs the failover agent, and observes and updates the binaries of both agents.
+//!
+//! An update of the failover agent succeeds if it listens and then runs for four seconds. An update of the mesh agent
+//! succeeds if it starts on a test interface, and at least half of the peers that responded before still respond.
 
 use crate::machine::RemoteMachine;
 use crate::programs::{NodePrograms, ProgramRole};

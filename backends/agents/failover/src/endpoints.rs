@@ -6,6 +6,9 @@
 //!
 //! The same writes set the topology hints that keep traffic at its provider (`policy`). Control plane nodes set them
 //! even if they are not witnesses.
+//!
+//! A write applies only to the version of the slice that the witness has read, so two witnesses with different views
+//! cannot remove all endpoints of a Service.
 
 mod changes;
 mod layout;

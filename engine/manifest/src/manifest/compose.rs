@@ -2,6 +2,9 @@
 //!
 //! Works on trees, so every value keeps the place where it was written. Knows no field below `spec` but
 //! `workloadsFrom` and `addons`, whose paths are relative to their file.
+//!
+//! `metadata` is never inherited, because two manifests with the same name would change the same cluster. In an
+//! environment variable, `3` is a number, and `"3"` with its quotes is a string.
 
 mod bases;
 mod merge;

@@ -157,7 +157,9 @@ pub struct Cluster {
     pub failover: Option<Failover>,
     /// With `PreferSameProvider`, load balancers and Services send traffic to nodes and pods at the
     /// caller's provider, unless that would overload them. If omitted, traffic is distributed
-    /// evenly across all providers.
+    /// evenly across all providers. API listeners, and listeners with `stickySessions` or
+    /// `oldCluster`, prefer no provider. A provider can have eight zones, and eight nodes in zones
+    /// whose names another provider also uses.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traffic_distribution: Option<ClusterTrafficDistribution>,
     /// The load balancers for the API servers and the worker nodes.
@@ -201,7 +203,8 @@ pub struct Cluster {
     pub workloads: Vec<Workload>,
     /// Files and directories that contain your Deployments, StatefulSets, DaemonSets and Jobs,
     /// relative to the manifest. A `workloads` entry with the same name as an object adds
-    /// information to it, such as `traffic` and `needs`.
+    /// information to it, such as `traffic` and `needs`. A directory is read recursively, except
+    /// for hidden files. The files can total at most 64 MiB.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub workloads_from: Vec<WorkloadSource>,
     /// The pod templates of the DaemonSets in `workloadsFrom`. Only Quorate sets this field, in the

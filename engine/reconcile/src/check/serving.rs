@@ -3,6 +3,9 @@
 //!
 //! Only what works before the plan has to go on working. A step can count on another one only if it requires its
 //! success.
+//!
+//! An old API server is stopped together with its etcd member, because it would otherwise keep its connections open and
+//! let their requests hang.
 
 use super::PlanCheck;
 use crate::plan::Step;

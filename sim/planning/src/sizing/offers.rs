@@ -1,4 +1,6 @@
 //! The machine types that suit a node group, with their allocatable resources and their prices.
+//!
+//! Only types with at least 2 CPUs and 4 GiB are considered, and neither burstable nor spot machines.
 
 use super::demand::GroupDemand;
 use crate::data::{BilledItem, Currency, OtherPrice, PlanningData};

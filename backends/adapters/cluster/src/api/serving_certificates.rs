@@ -2,6 +2,10 @@
 //!
 //! Clients trust the cluster's CA for API servers, too. So a certificate for any other name or address would let a
 //! node impersonate them. The addresses in a Node's status are not used, because its kubelet writes them.
+//!
+//! A request is approved only if it comes from the kubelet of one of the cluster's machines, has that kubelet as its
+//! subject, names only the Node and its mesh address, and is for server authentication only. Other requests stay
+//! pending.
 
 use super::error::with_timeout;
 use super::pages::{PAGE_TIMEOUT, Pages};

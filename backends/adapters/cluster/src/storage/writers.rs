@@ -2,6 +2,9 @@
 //!
 //! Does not know whether it is off: the engine has asked its provider. The taint `out-of-service` would do the same,
 //! but only once the node is NotReady, and it would also evict the storage's own pods from a machine that starts again.
+//!
+//! Fencing evicts the pods, asks the provider again, and only then detaches their volumes, so a machine that starts at
+//! any point finds its pods deleted.
 
 use super::places::Places;
 use super::requests::ApiRequests;

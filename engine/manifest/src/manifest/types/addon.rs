@@ -21,7 +21,9 @@ pub struct Addon {
     /// `files` or `chart`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub files: Vec<String>,
-    /// A Helm chart. Quorate installs it with the `helm` program.
+    /// A Helm chart. Quorate installs it with the `helm` program. Files that `.helmignore`
+    /// excludes, and hidden directories at the top of a chart, are not installed and cause no
+    /// update.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub chart: Option<HelmChart>,
     /// Values for the chart. They override those of `valuesFiles`.

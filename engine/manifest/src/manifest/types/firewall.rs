@@ -24,7 +24,9 @@ pub struct Firewall {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub ports: Vec<PortRange>,
     /// Whether Quorate configures a host firewall on each machine. If `false`, Quorate manages only
-    /// the cloud firewalls, and host firewalls are your responsibility.
+    /// the cloud firewalls, and host firewalls are your responsibility. With libvirt, all machines
+    /// in a region share one firewall, which opens every port that any of them needs. If libvirt
+    /// has no nwfilter support, only the host firewalls apply.
     pub machines: bool,
     /// Allows pods to access the cloud's metadata service, which also exposes secrets of their
     /// machine.

@@ -18,7 +18,8 @@ pub struct Migration {
     pub drain_timeout: Duration,
     /// The time limit of the commands `stopWrites`, `promote` and `follow`.
     pub command_timeout: Duration,
-    /// How long a replica can take to catch up. After that, the switchover is abandoned.
+    /// How long a replica can take to catch up. After that, the switchover is abandoned. This time
+    /// also limits the commands `writable` and `position`, which get at least 3 seconds.
     pub catch_up_timeout: Duration,
     /// The data sets to switch over, in this order, before any traffic moves.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -57,10 +58,13 @@ pub struct MigratedDataSet {
     /// A unique name. Commands get it in `QUORATE_DATA_SET`.
     pub name: String,
     /// The workloads that store the data, as `NAME` or `NAMESPACE/NAME`. Only exit plans use this.
+    /// If two workloads have the same name, add the kind, as in `StatefulSet shop/db`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub workloads: Vec<String>,
     /// Idempotent shell commands, which run on your computer in the manifest's directory.
-    /// `QUORATE_SIDE` names the side to act on: `old` or `new`.
+    /// `QUORATE_SIDE` names the side to act on: `old` or `new`. `QUORATE_OTHER_SIDE` names the
+    /// other side. Start daemons in their own session, because a command's process group is killed
+    /// when it ends.
     pub commands: SwitchoverCommands,
 }
 
@@ -69,7 +73,8 @@ pub struct MigratedDataSet {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct SwitchoverCommands {
     /// Prints `true` if the side accepts writes, and `false` if it does not. It must fail if it
-    /// cannot tell.
+    /// cannot tell. Quorate also accepts `t`, `yes` and `1` for true, and `f`, `no` and `0` for
+    /// false.
     pub writable: String,
     /// Makes the side refuse writes, including those of open sessions.
     pub stop_writes: String,

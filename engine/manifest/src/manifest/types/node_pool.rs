@@ -52,7 +52,9 @@ pub struct NodePool {
     /// The number of nodes. Set exactly one of `count`, `autoscale` and `hosts`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub count: Option<u32>,
-    /// The minimum and maximum number of nodes for autoscaling.
+    /// The minimum and maximum number of nodes for autoscaling. If the first machine of an unknown
+    /// type is too small for a pod, or nodes still lack their GPUs after 15 minutes, the pool does
+    /// not scale up for that pod again until the manifest changes or Quorate restarts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub autoscale: Option<Autoscale>,
     /// The existing hosts of the pool, for providers of type `static`.
@@ -61,7 +63,9 @@ pub struct NodePool {
     /// The roles of the nodes. Without Kubernetes, machines have no roles and only join the mesh.
     #[serde(default)]
     pub roles: Vec<Role>,
-    /// Kubernetes labels.
+    /// Kubernetes labels. They can include labels that a kubelet cannot set itself, such as
+    /// `node-role.kubernetes.io/infra`. You cannot override `quorate.dev/provider` or
+    /// `quorate.dev/pool`.
     #[serde(default)]
     pub labels: BTreeMap<String, String>,
     /// Kubernetes annotations.
@@ -91,7 +95,9 @@ pub struct NodePool {
     /// Files to write on the machines. Removing an entry restores what was at its path before.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub files: Vec<HostFile>,
-    /// Kernel parameters, such as `vm.max_map_count: 262144`. Removing an entry restores the previous value.
+    /// Kernel parameters, such as `vm.max_map_count: 262144`. Removing an entry restores the
+    /// previous value. Unless you set them, nodes get at least 8192 for
+    /// `fs.inotify.max_user_instances` and 524288 for `fs.inotify.max_user_watches`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub sysctls: BTreeMap<String, SysctlValue>,
     /// Kernel modules to load. A module that is removed from the list stays loaded until the next reboot.

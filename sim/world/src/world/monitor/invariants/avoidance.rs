@@ -1,4 +1,8 @@
 //! Automatic avoidance never causes an outage. These rules read the injected faults, and none of the agents' measurements.
+//!
+//! At most one provider is avoided, and only while no other is unreachable or loses 25% of its packets; no Service
+//! loses its last ready pod. The agents have 30 s to restore these two rules. The avoidance of a machine starts or ends
+//! at most three times in ten minutes, unless something else fails too.
 
 use super::{Invariant, Observer};
 use crate::failover::{SimAvoidance, SimFailover};
