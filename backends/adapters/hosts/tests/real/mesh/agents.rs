@@ -95,7 +95,7 @@ async fn machines_copy_the_agent_from_each_other_and_keep_their_keys() {
     let first = release(&world, "", &uploads);
     let notes = tokio::join!(set_up(&first, a), set_up(&first, b), set_up(&first, c));
     if a.agents().is_empty() {
-        return eprintln!("SKIPPED: needs a kernel without WireGuard");
+        return quorate_testing::skip("needs a kernel without WireGuard");
     }
     assert_eq!(uploads.load(Relaxed), 1, "{notes:?}");
 
@@ -131,7 +131,7 @@ async fn an_update_keeps_the_interface_and_a_broken_agent_is_rolled_back() {
     let peers = [world.join(a).await, world.join(b).await];
     tokio::join!(world.link(a, &peers), world.link(b, &peers));
     if a.agents().is_empty() {
-        return eprintln!("SKIPPED: needs a kernel without WireGuard");
+        return quorate_testing::skip("needs a kernel without WireGuard");
     }
     assert!(a.pings(b));
     let interface = || a.by_hand("ip -o link show quorate0 | cut -d : -f 1");
