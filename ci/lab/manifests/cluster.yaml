@@ -92,7 +92,7 @@ spec:
       @WEB@alternativeNames: [www]
       loadBalancer: edge
       ttl: 2s
-      healthCheck: { interval: 1s, threshold: 2, timeout: 500ms }
+      healthCheck: { @DNS_CHECK@ }
   ssh:
     user: root
     credentials: { file: @KEY@ }

@@ -30,7 +30,7 @@ step_degraded() {
     trial "$case"
     case $case in
       path) bad_path_relayed ;;
-      everywhere) check "15% loss everywhere changes nothing" changes_nothing loss_everywhere ;;
+      everywhere) loss_everywhere_ignored ;;
       busy) check "busy CPUs change nothing" changes_nothing cpus_busy ;;
       return)
         fault_avoided loss-15
@@ -57,8 +57,9 @@ slower_with_delay() {
   trial baseline && customers_for 10 / && requests_meet / 0 ".failed == 0 and .median > $undelayed + $ROUND_TRIP and .crossing > 50"
 }
 
+# A share near 30% needs about 600 requests to be known within four percentage points.
 requests_suffer() {
-  trial "baseline-$1" && degrade a "$1" && sleep 3 && customers_for "$JUDGED_FOR" / && agents_saved "$TRIAL" "$DEGRADED_AT" \
+  trial "baseline-$1" && degrade a "$1" && sleep 3 && customers_for $((2 * JUDGED_FOR)) / && agents_saved "$TRIAL" "$DEGRADED_AT" \
     && degradation_end a && requests_meet / 0 '.failed >= 1'
 }
 
@@ -144,6 +145,13 @@ bad_path_relayed() {
     || check "path-to-b: status names the cause" status_begins_with 'The path between providers a and b has lost.*Traffic is relayed'
   check "path-to-b: the worker node uses a relay" grep -F 254.88. "$TRIAL/tunnels"
   check "path-to-b: no provider is avoided" judged / '.addresses == [3] and .providers == "abc"'
+}
+
+# The lab's DNS health check has a timeout of 500 ms, which its request to an API server often exceeds under loss.
+loss_everywhere_ignored() {
+  check "DNS health checks have the default timeout and threshold" manifest_applied "${SAME_PROVIDER[@]}" DNS_CHECK='interval: 2s' \
+    && check "15% loss everywhere changes nothing" changes_nothing loss_everywhere
+  check "DNS health checks are as fast as before" manifest_applied "${SAME_PROVIDER[@]}"
 }
 
 loss_everywhere() { ci/lab/tools/firewall lose 15 && sleep 25; }

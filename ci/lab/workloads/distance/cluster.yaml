@@ -18,6 +18,7 @@ spec:
     - { name: cp-c, provider: c, region: lab, machineType: 2x4GiB, image: /node, count: 1, roles: [control-plane] }
     - { name: w-a, provider: a, region: lab, machineType: 2x4GiB, image: /node, count: 1, roles: [worker] }
     - { name: w-b, provider: b, region: lab, machineType: 2x4GiB, image: /node, count: 1, roles: [worker] }
+    @SECOND_ZONE@- { name: w-east-b, provider: b, region: lab, zone: east, machineType: 2x4GiB, image: /node, count: 1, roles: [worker] }
     - { name: w-c, provider: c, region: lab, machineType: 2x4GiB, image: /node, count: 1, roles: [worker] }
     - { name: lb-a, provider: a, region: lab, machineType: 2x4GiB, image: /node, count: 1, roles: [load-balancer] }
     - { name: lb-b, provider: b, region: lab, machineType: 2x4GiB, image: /node, count: 1, roles: [load-balancer] }

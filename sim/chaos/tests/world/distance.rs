@@ -17,6 +17,7 @@ const NO_FORWARDING: &str = "{ do: node.no-forwarding, where: { pool: w-a }, las
 fn cluster(is_local: bool, avoids: bool) -> Manifest {
     let text = CLUSTER
         .replace("@DNS@", "")
+        .replace("@SECOND_ZONE@", "# ")
         .replace("@LOCAL@", if is_local { "" } else { "# " })
         .replace("@DEGRADED@", &avoids.to_string());
     let loaded = manifest::load(text.as_bytes(), None);
