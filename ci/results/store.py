@@ -61,7 +61,8 @@ def git(*arguments: str) -> str:
 
 def read(file: Path) -> Record:
     fields = json.loads(file.read_text())
-    return Record(**{**fields, "checks": [Check(**check) for check in fields["checks"]]})
+    fields["checks"] = [Check(**check) for check in fields["checks"]]
+    return Record(**fields)
 
 
 def read_all(directory: Path) -> list[Record]:
