@@ -7,7 +7,6 @@
 use super::{Invariant, Observer};
 use crate::failover::{SimAvoidance, SimFailover};
 use crate::ids::EndpointId;
-use crate::net::SimNet;
 use crate::world::shared::SharedState;
 use quorate_manifest::time::{Span, Time};
 use std::collections::{BTreeMap, BTreeSet};
@@ -77,7 +76,7 @@ impl Observer<'_> {
         let switched = avoided.machines.symmetric_difference(&before.machines);
         let mut switched: Vec<Path> = switched.map(|it| (*it, *it)).collect();
         if self.world.manifest.spec.avoids_degraded() {
-            switched.extend(self.monitor.memory.avoidance.switched_relays(&shared.net));
+            switched.extend(self.monitor.memory.avoidance.switched_relays(shared));
         }
         self.check_switches(switched, &faulty);
         let mut breaches = Vec::new();
@@ -164,12 +163,17 @@ impl AvoidanceMemory {
     }
 
     /// Returns the tunnels whose traffic has moved to a relay node, or back, since the last call.
-    fn switched_relays(&mut self, net: &SimNet) -> Vec<Path> {
+    /// An attempt through which no packet passes moves no traffic.
+    fn switched_relays(&mut self, shared: &SharedState) -> Vec<Path> {
+        let net = &shared.net;
         let returned = self
             .relayed
             .extract_if(.., |(a, b)| !net.is_relayed(*a, *b));
         let mut switched: Vec<Path> = returned.collect();
-        switched.extend(net.agreed_relays().filter(|it| self.relayed.insert(*it)));
+        let working = net
+            .agreed_relays()
+            .filter(|(a, b)| shared.linked(*a, *b) && shared.reaches(*a, *b));
+        switched.extend(working.filter(|it| self.relayed.insert(*it)));
         switched
     }
 
