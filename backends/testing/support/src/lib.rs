@@ -112,7 +112,7 @@ impl Loopback {
 /// Waits until a condition holds. `what` names it, for the test that waits in vain.
 ///
 /// # Panics
-/// If it does not hold within three minutes.
+/// If it does not hold within ten minutes.
 pub fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
     let deadline = Deadline::start(what);
     while !holds() {
@@ -121,7 +121,7 @@ pub fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
     }
 }
 
-/// The limit of a blocking wait for a child process or its output. Unless it is dropped within three minutes,
+/// The limit of a blocking wait for a child process or its output. Unless it is dropped within ten minutes,
 /// it kills the process, which ends the wait, and the test fails.
 #[derive(Debug)]
 #[must_use = "it watches only until it is dropped"]
@@ -133,7 +133,8 @@ pub struct Watchdog {
 impl Watchdog {
     /// Starts to watch a process.
     pub fn start(child: &Child) -> Self {
-        Self::with_timeout(child, TIMEOUT)
+        // `apply` alone waits three minutes for a machine to boot.
+        Self::with_timeout(child, Duration::from_secs(600))
     }
 
     fn with_timeout(child: &Child, timeout: Duration) -> Self {
