@@ -57,6 +57,8 @@ clean_up() {
   close_ssh
   static_host_remove
   for name in $(virsh --quiet list --all --name | grep "^$CLUSTER-"); do
+    # A kept cluster may be frozen, and frozen processes do not end.
+    virsh --quiet resume "$name" 2>/dev/null
     # Killed first: a container that is asked to end takes seconds. A container's domain id is a process
     # id; a virtual machine's is not.
     [ "$LIBVIRT_DEFAULT_URI" != lxc:/// ] \

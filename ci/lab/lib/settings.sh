@@ -35,7 +35,7 @@ declare -A NETWORK=([a]=${LAB_NETWORK:-211})
 NETWORK+=([b]=$((NETWORK[a] + 1)) [c]=$((NETWORK[a] + 2)) [d]=$((NETWORK[a] + 5)))
 PROVIDERS=(a b c)
 case $MANIFEST in
-  cluster | storage | operators) PROVIDERS+=(d) ;;
+  cluster | storage | operators | volumes) PROVIDERS+=(d) ;;
   virtual) PROVIDERS=(a b) ;;
   starter) PROVIDERS=(a) ;;
 esac

@@ -55,15 +55,10 @@ $1" </dev/null 9>&-) 2>&1 | while IFS= read -r line || [ -n "$line" ]; do
   done 3>>"$READER/transcript" | tee "$READER/output"
 }
 
-# block TEXT: prints the one block of commands in the guide that contains the text.
-block() {
-  awk -v text="$1" '/^```sh$/ { on = 1; lines = ""; next }
-    on && /^```$/ { on = 0; if (index(lines, text)) { found++; printf "%s", lines } }
-    on { lines = lines $0 "\n" }
-    END { exit found != 1 }' "$PAGE" || { echo "$PAGE needs exactly one block with: $1" >&2; return 1; }
-}
+# shellcheck source=ci/lab/lib/guides.sh
+. ci/lab/lib/guides.sh
 
-# guide TEXT: runs that block.
+# guide TEXT: runs the block that contains the text.
 guide() {
   local commands
   commands=$(block "$1") && as_reader "$commands"

@@ -57,7 +57,7 @@ local_data_kept() {
 # `apply` cannot do all that the manifest asks for, so its exit code is not looked at.
 local_held() {
   applied
-  local_data_kept "$@"
+  only_machines cp-1 w-a-1 && local_data_kept "$@"
 }
 
 local_started_by_apply() { stopped w-a && applied && local_data_kept "$@"; }
@@ -87,8 +87,9 @@ local_checks() {
   check "its worker is switched off: apply starts it" local_started_by_apply "$machine" "$first" || return
   check "it is switched off again: run starts it" local_started_by_run "$machine" "$first" || return
   change TYPE_A=2x2GiB
-  check "another machine type: the plan names the machine and the claim" plan_says w-a/1 "$LOCAL_CLAIM"
-  check "apply keeps the machine, and its pod writes" local_held "$machine" "$first" || return
+  check "another machine type: the plan asks for consent to move the only pod's volume" \
+    plan_says w-a/1 "$LOCAL_CLAIM" 'spec\.volumes\.mayInterrupt'
+  check "without consent, apply keeps the machine and creates no other, and the pod writes" local_held "$machine" "$first" || return
   change VOLUMES="volumes: { mayLose: [w-a/1] }"
   check "the manifest gives up that machine: the plan names the claim" plan_says "$LOCAL_CLAIM"
   check "apply replaces it" local_given_up "$first"
