@@ -3,6 +3,7 @@
 use crate::api::{self, REQUEST_LIMIT};
 use kube::Client;
 use serde_json::Value;
+use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 use tokio::task::JoinSet;
@@ -11,8 +12,8 @@ use tokio::time::{Instant, sleep, timeout};
 /// The API server records it with each change, and tells it to webhooks.
 pub(crate) const FIELD_MANAGER: &str = "quorate-failover";
 
-/// When the first request of a round is sent while it has no answer, in milliseconds. One that went to a lost leader of
-/// etcd has none for seconds. Earlier attempts go on, because the cluster may only be slow.
+/// When a request is sent while it has no response, in milliseconds. One that went to a lost etcd leader has none for
+/// seconds. Earlier attempts go on, because the cluster may only be slow.
 const ATTEMPTS_MS: [u64; 6] = [0, 500, 1_000, 1_500, 2_500, 4_000];
 
 /// How many writes are under way at first, and at most.
@@ -58,12 +59,15 @@ pub(crate) struct Written {
 
 pub(crate) struct Writer {
     window: usize,
+    /// How long the last successful write took.
+    write_latency: Duration,
 }
 
 impl Default for Writer {
     fn default() -> Self {
         Self {
             window: FIRST_WINDOW,
+            write_latency: Duration::ZERO,
         }
     }
 }
@@ -86,8 +90,8 @@ impl Writer {
         sequences: Vec<PatchSequence>,
         deadline: Instant,
     ) -> Written {
-        let writes = sequences.into_iter().map(|it| send(client.clone(), it));
-        self.pace(writes, deadline).await
+        let write = |at: usize| send(client.clone(), sequences[at].clone());
+        self.pace(sequences.len(), write, deadline).await
     }
 
     async fn repeat<F>(&mut self, attempt: impl Fn() -> F) -> io::Result<()>
@@ -100,36 +104,53 @@ impl Writer {
         } else {
             ATTEMPTS_MS.len()
         }];
-        let mut attempts = JoinSet::new();
-        for delay in delays.iter().copied().map(Duration::from_millis) {
-            let response = attempt();
-            attempts.spawn(async move {
-                sleep(delay).await;
-                timed(response).await
-            });
-        }
-        let (took, result) = attempts.join_next().await.expect("there are attempts")?;
+        let (took, result) = first_response(delays, attempt).await;
         self.answered(took, &result);
         result
     }
 
-    async fn pace<F>(&mut self, writes: impl Iterator<Item = F>, deadline: Instant) -> Written
+    /// An etcd leader that transfers its leadership still serves reads, but drops writes without an error. So the oldest
+    /// write is repeated while no response arrives. If a repetition overtakes it, the other writes are sent again, too.
+    async fn pace<F>(
+        &mut self,
+        count: usize,
+        write: impl Fn(usize) -> F,
+        deadline: Instant,
+    ) -> Written
     where
         F: Future<Output = io::Result<()>> + Send + 'static,
     {
-        let (mut writes, mut running) = (writes.enumerate(), JoinSet::new());
-        let mut written = Written::default();
+        let (mut unsent, mut pending) = (BTreeSet::from_iter(0..count), BTreeSet::new());
+        let (mut running, mut written) = (JoinSet::new(), Written::default());
         loop {
-            while running.len() < self.window
+            while pending.len() < self.window
                 && Instant::now() < deadline
-                && let Some((at, write)) = writes.next()
+                && let Some(at) = unsent.pop_first()
             {
-                running.spawn(async move { (at, timed(write).await) });
+                let response = timed(write(at));
+                running.spawn(async move { (at, response.await) });
+                pending.insert(at);
             }
-            let Some(response) = running.join_next().await else {
+            let Some(oldest) = pending.first().copied() else {
                 return written;
             };
-            let (at, (took, result)) = response.expect("a write does not panic");
+            let repeated = async {
+                sleep(self.write_latency).await;
+                first_response(&ATTEMPTS_MS[1..], || write(oldest)).await
+            };
+            let (at, (took, result)) = tokio::select! {
+                biased;
+                Some(response) = running.join_next() => response.expect("a write does not panic"),
+                response = repeated => {
+                    running = JoinSet::new();
+                    unsent.extend(std::mem::take(&mut pending).into_iter().skip(1));
+                    (oldest, response)
+                }
+            };
+            pending.remove(&at);
+            if result.is_ok() {
+                self.write_latency = took;
+            }
             self.answered(took, &result);
             match result {
                 Ok(()) => written.finished.push(at),
@@ -144,6 +165,23 @@ impl Writer {
             false => self.window.div_ceil(2),
         };
     }
+}
+
+/// Makes an attempt after each delay, until one has a response. Returns how long that attempt took.
+async fn first_response<F>(delays_ms: &[u64], attempt: impl Fn() -> F) -> (Duration, io::Result<()>)
+where
+    F: Future<Output = io::Result<()>> + Send + 'static,
+{
+    let mut attempts = JoinSet::new();
+    for delay in delays_ms.iter().copied().map(Duration::from_millis) {
+        let response = attempt();
+        attempts.spawn(async move {
+            sleep(delay).await;
+            timed(response).await
+        });
+    }
+    let first = attempts.join_next().await.expect("there are attempts");
+    first.expect("a request does not panic")
 }
 
 async fn timed<T>(work: impl Future<Output = T>) -> (Duration, T) {
@@ -200,13 +238,31 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_slow_api_server_gets_one_write_at_a_time_and_none_twice() {
-        for (takes_ms, expected) in [(20, 1_000..=1_000), (2_000, 10..=14)] {
+    async fn writes_that_are_dropped_during_a_leadership_transfer_are_sent_again() {
+        let begun = Instant::now();
+        let is_dropped = move || begun.elapsed().as_millis() < 1_200;
+        let attempt = |_| {
+            write(
+                Arc::default(),
+                move || if is_dropped() { 7_000 } else { 10 },
+            )
+        };
+        let deadline = begun + Duration::from_secs(8);
+        let mut written = Writer::default().pace(6, attempt, deadline).await;
+        written.finished.sort_unstable();
+        assert_eq!(written.finished, [0, 1, 2, 3, 4, 5]);
+        assert_eq!(begun.elapsed().as_millis(), 1_520);
+    }
+
+    /// Until its first response, a slow API server cannot be told from one whose writes are dropped.
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_api_server_gets_one_write_at_a_time_and_only_the_first_is_repeated() {
+        for (takes_ms, expected, repeated) in [(20, 1_000..=1_000, 0), (2_000, 10..=14, 3)] {
             let (count, mut writer) = (Arc::new(AtomicUsize::new(0)), Writer::default());
             let attempt = || write(Arc::clone(&count), move || takes_ms);
             let deadline = Instant::now() + Duration::from_secs(20);
-            let written = writer.pace((0..1_000).map(|_| attempt()), deadline).await;
-            assert_eq!(written.finished.len(), count.swap(0, Relaxed));
+            let written = writer.pace(1_000, |_| attempt(), deadline).await;
+            assert_eq!(written.finished.len() + repeated, count.swap(0, Relaxed));
             assert!(expected.contains(&written.finished.len()), "{written:?}");
             writer.repeat(attempt).await.unwrap();
             assert_eq!(count.load(Relaxed), 1);
