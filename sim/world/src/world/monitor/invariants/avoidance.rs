@@ -251,3 +251,40 @@ fn unhealthy_provider(
         "traffic avoided {avoided}, although {other} was not healthy"
     ))
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::world::shared::mesh::tests::built;
+    use quorate_model::resource::ResourceId;
+    use std::sync::Arc;
+
+    #[test]
+    fn fourth_switch_of_a_relay_within_the_window_is_a_violation() {
+        let mut world = built();
+        Arc::make_mut(&mut world.manifest).spec.failover = serde_json::from_str("{}").unwrap();
+        let [a, b, relay] = ["htz", "aws", "gcp"].map(|provider| {
+            let machine = ResourceId::new(format!("shop/control-{provider}/1"));
+            world.shared.find(&machine).unwrap()
+        });
+        let agents = world.failover.clone();
+        for is_relayed in [true, false, true, false] {
+            assert!(world.monitor().violations().is_empty());
+            for (from, to) in [(a, b), (b, a)] {
+                world
+                    .shared
+                    .net
+                    .set_relays(from, is_relayed.then_some((to, relay)));
+            }
+            world
+                .observer()
+                .check_avoidance(&agents, agents.agreed(), true);
+        }
+        let [violation] = world.monitor().violations() else {
+            panic!("{:?}", world.monitor().violations());
+        };
+        assert!(
+            violation.text.starts_with("traffic between "),
+            "{violation:?}"
+        );
+    }
+}
