@@ -113,6 +113,20 @@ groups:
         for: 10m
         labels: { severity: critical }
         annotations: { summary: "The loss of one more machine can lose a replicated volume." }
+      - alert: QuorateClaimUnprotected
+        expr: >-
+          quorate_claim_unprotected > 0
+          unless on (job, instance) quorate_standby == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations: { summary: "The claim {{ $labels.claim }} has neither a replica nor a recent backup." }
+      - alert: QuorateVolumeBackupFails
+        expr: >-
+          quorate_volume_backup_failures > 0
+          unless on (job, instance) quorate_standby == 1
+        for: 30m
+        labels: { severity: warning }
+        annotations: { summary: "Volume backups fail. `quorate status` shows why." }
       - alert: QuorateStorageBroken
         expr: >-
           quorate_storage_unread + quorate_storage_unusable > 0

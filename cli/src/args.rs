@@ -48,6 +48,8 @@ mod support;
 mod surface;
 #[cfg(feature = "reports")]
 mod terms;
+#[cfg(feature = "live")]
+mod volume;
 
 pub(crate) use chaos::{ChaosArgs, ReplayArgs, ScenarioWorld};
 #[cfg(feature = "live")]
@@ -108,6 +110,8 @@ pub(crate) use state::{StateCommand, StateDirArgs};
 pub(crate) use support::{BundleArgs, SshArgs};
 #[cfg(feature = "reports")]
 pub(crate) use terms::TermsArgs;
+#[cfg(feature = "live")]
+pub(crate) use volume::{VolumeBackupsArgs, VolumeCommand, VolumeRestoreArgs};
 
 use crate::exit::{CHAOS_CODES, CHECK_CODES, PLAN_CODES, TABLE};
 use clap::{ArgAction, Parser, Subcommand};

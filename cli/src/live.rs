@@ -35,6 +35,7 @@ mod systemd_unit;
 mod traffic;
 pub(crate) mod unfinished;
 mod unready_nodes;
+mod volume;
 
 pub(crate) use replay_runs::replay_runs;
 
@@ -72,6 +73,7 @@ pub(crate) fn run(command: &LiveCommand) -> Exit {
         LiveCommand::State(command) => state::run(command),
         LiveCommand::Adopt(args) => adopt::run(args),
         LiveCommand::Recover(args) => recover::run(args),
+        LiveCommand::Volume(command) => volume::run(command),
         LiveCommand::Forget(args) => forget::run(args),
         LiveCommand::Mesh(command) => mesh::run(command),
         LiveCommand::Failover(command) => agents::exit(command.run()),

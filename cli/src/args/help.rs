@@ -24,7 +24,7 @@ pub(crate) const COMMANDS: [(&str, &str); 7] = [
     ("Inspect machines", "ssh inventory bundle"),
     (
         "Manage state and recover",
-        "state adopt forget etcd recover",
+        "state adopt forget etcd volume recover",
     ),
     ("Run agents and servers", "standby failover mesh dns"),
 ];

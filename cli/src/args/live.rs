@@ -3,7 +3,7 @@
 use super::{
     AdoptArgs, ApplyArgs, BundleArgs, ClusterArgs, DestroyArgs, DnsCommand, DrillArgs, EtcdCommand,
     ForgetArgs, KubeconfigArgs, MeasureCommand, MeshCommand, ObjectsArgs, ProvidersArgs,
-    RecoverArgs, RunArgs, SimCommand, SshArgs, StateCommand, StatusArgs,
+    RecoverArgs, RunArgs, SimCommand, SshArgs, StateCommand, StatusArgs, VolumeCommand,
 };
 #[cfg(feature = "reports")]
 use super::{ShiftArgs, SwitchoverArgs, TrafficStatusArgs};
@@ -117,9 +117,14 @@ pub(crate) enum LiveCommand {
     Adopt(AdoptArgs),
     /// Recover a cluster that has lost all of its machines from an etcd backup
     ///
+    /// With `spec.volumeBackups`, local volumes are restored before their pods start.
+    ///
     /// If the command is interrupted, run it again to resume where it stopped.
     #[command(after_help = APPLY_CODES)]
     Recover(RecoverArgs),
+    /// Back up and restore local volumes
+    #[command(subcommand)]
+    Volume(VolumeCommand),
     /// Remove a permanently lost machine, or only its SSH host key, from the state
     Forget(ForgetArgs),
     /// Print the admin kubeconfig, or issue a kubeconfig for a user

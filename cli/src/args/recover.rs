@@ -9,11 +9,12 @@ pub(crate) struct RecoverArgs {
     #[command(flatten)]
     pub(crate) wanted: ClusterArgs,
     /// The bucket that contains the etcd backups [default: the bucket in the manifest]
-    #[arg(long, value_name = "s3://BUCKET/PREFIX")]
+    #[arg(long, value_name = "s3://BUCKET/PREFIX", requires = "identity")]
     pub(crate) from: Option<String>,
-    /// The private key file that decrypts the backups, as written by `age-keygen`
+    /// The private key file that decrypts the backups, as written by `age-keygen` [default: use the
+    /// backups of `spec.volumeBackups`, which needs restic on this computer]
     #[arg(long, value_name = "FILE")]
-    pub(crate) identity: PathBuf,
+    pub(crate) identity: Option<PathBuf>,
     /// Name of the backup to restore [default: the newest]
     #[arg(long, value_name = "NAME")]
     pub(crate) snapshot: Option<String>,

@@ -1,8 +1,10 @@
 //! `quorate status`: compares the manifest with what exists.
 
+mod backups;
 mod certificates;
 mod cluster_dns;
 pub(crate) mod data;
+mod databases;
 mod fast_failover;
 mod incidents;
 pub(crate) mod mesh;

@@ -13,6 +13,8 @@ pub(super) struct Consequences {
     pub(super) overview: PlanOverview,
     /// The price of a month, before and after, if machines come or go.
     pub(super) price: Option<String>,
+    /// The egress cost of volume moves, as a sentence and as JSON.
+    pub(super) egress: Option<(String, serde_json::Value)>,
 }
 
 impl Consequences {
@@ -40,6 +42,7 @@ impl Consequences {
         let adds_hosts = before.is_none() && pools.any(|it| it.monthly_price.is_some());
         Self {
             price: price(before, after.then_some(manifest)).filter(|_| has_machines || adds_hosts),
+            egress: egress(plan, manifest, &earlier, observed),
             overview,
         }
     }
@@ -48,6 +51,7 @@ impl Consequences {
         self.overview
             .sentences()
             .into_iter()
+            .chain(self.egress.iter().map(|(sentence, _)| sentence.clone()))
             .chain(self.price.clone())
     }
 }
@@ -62,5 +66,34 @@ pub(crate) fn price(before: Option<&Desired>, after: Option<&Arc<Manifest>>) -> 
 /// A build without reports has no prices.
 #[cfg(not(feature = "reports"))]
 pub(crate) fn price(_: Option<&Desired>, _: Option<&Arc<Manifest>>) -> Option<String> {
+    None
+}
+
+#[cfg(feature = "reports")]
+fn egress(
+    plan: &Plan,
+    manifest: &Arc<Manifest>,
+    earlier: &[Desired],
+    observed: &Observation,
+) -> Option<(String, serde_json::Value)> {
+    plan.volume_moves.first()?;
+    let desired = earlier_states(std::slice::from_ref(manifest), observed);
+    let topologies: Vec<_> = desired
+        .iter()
+        .chain(earlier)
+        .map(|it| &*it.topology)
+        .collect();
+    let data = quorate_planning::data::PlanningData::built_in();
+    let egress = quorate_planning::change::MoveEgress::of(&plan.volume_moves, &topologies, &data)?;
+    Some((egress.sentence(), serde_json::json!(egress)))
+}
+
+#[cfg(not(feature = "reports"))]
+fn egress(
+    _: &Plan,
+    _: &Arc<Manifest>,
+    _: &[Desired],
+    _: &Observation,
+) -> Option<(String, serde_json::Value)> {
     None
 }

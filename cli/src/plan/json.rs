@@ -25,6 +25,9 @@ struct PlanJson<'a> {
     fingerprint: String,
     /// Machines that come and go, data that are concerned, and irreversible steps.
     overview: &'a PlanOverview,
+    /// The egress cost of volume moves.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    egress: Option<&'a serde_json::Value>,
     etcd: Option<EtcdJson>,
     /// The failure tolerance of the replicated volumes, if there are any.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -117,6 +120,7 @@ pub(super) fn json(planned: &ShownPlan) -> String {
         changes: !plan.is_empty(),
         fingerprint: format!("{:016x}", plan.fingerprint()),
         overview: &planned.consequences.overview,
+        egress: planned.consequences.egress.as_ref().map(|(_, json)| json),
         etcd: plan.tolerance.map(etcd),
         data: plan.data_tolerance.as_ref(),
         timing: planned.timing.as_ref().map(|timing| EtcdTimingJson {

@@ -91,6 +91,7 @@ pub(super) fn translate(
         maintenance: None,
         egress: egress(&target, &proxy, report),
         volumes: Default::default(),
+        volume_backups: None,
         failover: None,
         traffic_distribution: None,
         standbys: None,

@@ -58,6 +58,16 @@ pub fn list_names(names: &BTreeSet<String>) -> String {
     }
 }
 
+/// A rounded amount of data, such as `512 MiB` or `1.5 GiB`.
+#[must_use]
+pub fn bytes_text(bytes: u64) -> String {
+    match bytes >> 30 {
+        0 => format!("{} MiB", bytes.div_ceil(1 << 20)),
+        whole @ 1..100 => format!("{whole}.{} GiB", ((bytes % (1 << 30)) * 10) >> 30),
+        whole => format!("{whole} GiB"),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,9 +3,11 @@
 //! Plain data. Knows neither who decides about a call nor how an adapter carries it out.
 
 mod addons;
+mod backups;
 mod budgets;
 mod ca_rotation;
 mod certificates;
+mod consent;
 mod data;
 mod databases;
 mod limits;
@@ -16,17 +18,21 @@ mod replica_removal;
 mod software;
 mod storage_details;
 mod views;
+mod volume_groups;
 
 pub use addons::{AddonView, AddonsView, ChartPreview, ReleaseView};
+pub use backups::{BackupGap, BackupsView};
 pub use budgets::{BlockingBudget, BudgetCause};
 pub use ca_rotation::{CaReport, CaRotationStage};
 pub use certificates::{
     CertificateAge, CertificateHash, CertificateReport, ClusterCa, InvalidCertificateHash,
 };
+pub use consent::names_machine;
 pub use data::{
     DataView, StorageNodeView, VolumeReplicaState, VolumeReplicaView, VolumeSystem, VolumeView,
+    names_volume,
 };
-pub use databases::{DatabaseView, FAST_FAILOVER, ReplicaState, ReplicaView};
+pub use databases::{DatabaseView, FAST_FAILOVER, ReplicaState, ReplicaView, RetainedVolumes};
 pub use limits::{AdapterLimits, DRAIN_TIMEOUT};
 pub use pod_risks::{PodLoss, PodRisks};
 pub use pods::{NodePods, PodGroup, PodsView};
@@ -38,6 +44,7 @@ pub use views::{
     ClusterDns, ClusterNetwork, ClusterView, MachineReport, MachineState, MaintenanceReport,
     MemberView, MissingIdentity, NodeView, ProviderResource,
 };
+pub use volume_groups::{MovePhase, MoveProgress, VolumeGroupView, VolumePlacement, VolumeUsage};
 
 use crate::mesh::PeerTable;
 use crate::resource::{Kind, Resource, ResourceId};
@@ -106,6 +113,7 @@ pub struct Call {
     /// Public addresses of the machines that the resource refers to.
     pub addresses: Vec<(ResourceId, Ipv4Addr)>,
     /// For [`Kind::Links`]: all peers of the mesh. For a call that issues certificates of a node: its own peer.
+    /// For a volume move: the machines that may get the volumes.
     #[serde(with = "crate::mesh::as_list")]
     pub peers: PeerTable,
     /// For a change on a machine: the machine stores it, and reports it from then on.
@@ -169,7 +177,7 @@ pub enum Verb {
     /// Provider: reset a machine that runs, as its reset button would. Its disks stay.
     Restart,
     /// Cluster: tell the replicated storage to move all copies away from a machine, and to put no new
-    /// ones there. It does not wait for that.
+    /// ones there. It does not wait for that. For a local volume: move it and its pods to another node.
     Evacuate,
     /// Cluster: mark a node as not ready, and delete its pods whose volumes can move. They keep these until they end.
     Evict,

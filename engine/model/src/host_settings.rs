@@ -5,13 +5,18 @@
 
 use crate::random::hash_name;
 use crate::resource::NodeSettings;
-use quorate_manifest::manifest::{Credentials, HostFile, ImageRegistry, Manifest, NodePool, Role};
+use quorate_manifest::manifest::{
+    Credentials, HostFile, ImageRegistry, Manifest, NodePool, Role, VolumeBackups,
+};
 use quorate_manifest::text::plain;
 
 /// A machine reports this setting from the start of an update until it has succeeded.
 const UNFINISHED: &str = "update";
 
 const REGISTRIES: &str = "registries.";
+
+/// The key of the volume backups in the list.
+pub const VOLUME_BACKUPS: &str = "volumeBackups";
 
 /// The host settings of the machines of a pool.
 #[must_use]
@@ -27,6 +32,7 @@ pub fn host_settings(manifest: &Manifest, pool: &NodePool) -> NodeSettings {
         let (key, name) = (registry_key(registry), &registry.name);
         lines.push(format!("{key} {mirrors}{name}{access}"));
     }
+    lines.extend(pool_backups(manifest, pool).map(backups_line));
     for file in &pool.files {
         let text = hash_name(file.content.as_deref().unwrap_or_default());
         let source = file.from.clone();
@@ -42,6 +48,23 @@ pub fn host_settings(manifest: &Manifest, pool: &NodePool) -> NodeSettings {
     let one_line = |line: &String| plain(line).replace(char::is_control, " ");
     let lines: Vec<_> = lines.iter().map(one_line).collect();
     NodeSettings::parse(lines.iter().map(String::as_str))
+}
+
+fn backups_line(backups: &VolumeBackups) -> String {
+    let (to, every) = (&backups.to, backups.every.0);
+    let (keep, daily) = (backups.keep, backups.keep_daily);
+    let mut line = format!("{VOLUME_BACKUPS} {to} every {every}, keeping {keep} and {daily} daily");
+    if !backups.exclude.is_empty() {
+        line = format!("{line}, except {}", backups.exclude.join(", "));
+    }
+    line
+}
+
+/// The backups that the machines of a pool make. Only Kubernetes nodes have volumes.
+#[must_use]
+pub fn pool_backups<'a>(manifest: &'a Manifest, pool: &NodePool) -> Option<&'a VolumeBackups> {
+    let has_nodes = pool.roles.iter().any(|role| *role != Role::LoadBalancer);
+    manifest.spec.volume_backups.as_ref().filter(|_| has_nodes)
 }
 
 fn access_text(credentials: Option<&Credentials>, ca: Option<&str>) -> String {
@@ -77,6 +100,10 @@ pub fn local_sources(manifest: &Manifest) -> Vec<String> {
         let all = mirrors.chain([(&registry.credentials, &registry.ca)]);
         sources.extend(all.map(|(login, ca)| access_text(login.as_ref(), ca.as_deref())));
     }
+    if let Some(backups) = &manifest.spec.volume_backups {
+        let secrets = [&backups.credentials, &backups.password];
+        sources.extend(secrets.map(|it| access_text(Some(it), None)));
+    }
     sources.retain(|it| !it.is_empty());
     sources
 }
@@ -99,10 +126,10 @@ pub fn is_unfinished(reported: &NodeSettings) -> bool {
     reported.get(UNFINISHED).is_some()
 }
 
-/// Whether two lists are equal apart from their registries.
+/// Whether two lists are equal apart from registries and backups, which cannot break a running machine.
 #[must_use]
-pub fn differ_only_in_registries(one: &NodeSettings, other: &NodeSettings) -> bool {
+pub fn differ_harmlessly(one: &NodeSettings, other: &NodeSettings) -> bool {
     let (one, other) = (one.to_string(), other.to_string());
-    let counts = |line: &&str| !line.starts_with(REGISTRIES);
+    let counts = |line: &&str| !line.starts_with(REGISTRIES) && !line.starts_with(VOLUME_BACKUPS);
     one.lines().filter(counts).eq(other.lines().filter(counts))
 }

@@ -36,6 +36,7 @@ mod settings;
 mod static_pod;
 mod step;
 mod upgrade;
+mod volume_move;
 mod worker;
 mod workloads;
 mod yaml;
@@ -72,5 +73,6 @@ pub use step::{
     ApiRoute, ClientCertificate, ClusterObject, ClusterRequest, EtcdStep, KubeadmCommand,
     KubeadmRun, NodeDriver, NodeResponse, NodeStep, Pending, SystemStep,
 };
+pub use volume_move::{MoveAction, MoveFacts, MoveNode, MoveState, VolumeBinding};
 pub use worker::{region_and_zone, update_worker};
 pub use workloads::restart_workloads;

@@ -15,6 +15,7 @@ mod rollouts;
 mod serving;
 mod taints;
 mod upgrades;
+mod volume_moves;
 mod writers;
 
 use crate::plan::{Plan, Step, WaitCondition};

@@ -4,11 +4,11 @@
 //! and the executor to a new observation before each such step. It knows neither Longhorn nor Ceph,
 //! only volumes with copies ([`DataView`]), and does not know why a step exists.
 
-mod consent;
 pub(crate) mod databases;
 mod refusal;
 mod rules;
 mod tolerance;
+mod volume_groups;
 
 #[cfg(test)]
 pub(crate) mod tests;
@@ -66,6 +66,8 @@ pub struct DataGuard<'a> {
     moved: Vec<u32>,
     /// Machines whose replicas of databases will have successors that have caught up.
     replaced: BTreeSet<ResourceId>,
+    /// The groups of local volumes that will have moved to other machines.
+    moved_groups: BTreeSet<ResourceId>,
 }
 
 impl<'a> DataGuard<'a> {
@@ -96,6 +98,7 @@ impl<'a> DataGuard<'a> {
             impaired: impaired.collect(),
             moved: vec![0; data.volumes.len()],
             replaced: BTreeSet::new(),
+            moved_groups: BTreeSet::new(),
         }
     }
 

@@ -56,6 +56,7 @@ mod storage;
 mod topology_labels;
 mod two_losses;
 mod view;
+mod volume_backups;
 mod volumes;
 mod workload_nodes;
 mod workload_room;
@@ -313,6 +314,9 @@ pub const CODES: &[&str] = &[
     "volume-of-unknown-pool",
     "volumes-of-machine-given-up",
     "volume-name-is-a-pool",
+    // volume backups
+    "volume-backups-plain-http",
+    "volume-backups-invalid",
     // repair
     "repair-never-begins",
     "repair-knows-no-outage",
@@ -399,6 +403,7 @@ pub fn validate(manifest: &Manifest) -> Vec<Finding> {
         control_plane::validate,
         storage::validate,
         volumes::validate,
+        volume_backups::validate,
         repair::validate,
         addons::validate,
         maintenance::validate,

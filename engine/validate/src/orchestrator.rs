@@ -87,6 +87,10 @@ fn backup_path(view: ManifestView<'_>) -> Path {
 pub(super) fn named_providers(view: ManifestView<'_>) -> Vec<(Path, &str)> {
     let backup = view.spec.backup_provider();
     let mut named = Vec::from_iter(backup.map(|name| (backup_path(view), name)));
+    if let Some(backups) = &view.spec.volume_backups {
+        let path = view.spec_path("volumeBackups").field("provider");
+        named.extend(backups.provider.as_deref().map(|name| (path, name)));
+    }
     if let Some(orchestrator) = &view.spec.orchestrator {
         let path = view.spec_path("orchestrator");
         let places = with_paths(path.field("at"), &orchestrator.at);

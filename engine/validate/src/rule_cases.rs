@@ -184,6 +184,7 @@ pub(super) fn all_cases() -> Vec<RuleCase> {
         super::storage::sizes::tests::cases(),
         super::storage::workers::tests::cases(),
         super::volumes::tests::cases(),
+        super::volume_backups::tests::cases(),
         super::failover::tests::cases(),
         super::locality::tests::cases(),
         super::repair::tests::cases(),

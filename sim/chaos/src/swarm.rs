@@ -4,11 +4,12 @@
 //! failure domain that the cluster can do without, and clients have to be served. At last everything works,
 //! and the cluster has to become as desired.
 //!
-//! There are seven kinds of worlds. In the second the cluster is in the middle of an operation in every run, such as an
+//! There are eight kinds of worlds. In the second the cluster is in the middle of an operation in every run, such as an
 //! upgrade or a move to new machines, and faults aim at what that needs. In the third few faults come together, at one
 //! moment of an operation. In the fourth workers fail while they are replaced, upgraded or rebooted, and their data
 //! move. In the fifth the procedures of nodes are interrupted between two of their changes. In the sixth workers fail
-//! while a database on local volumes moves. The last one has safeguards and standbys, and an operator who makes mistakes.
+//! while a database on local volumes moves. The seventh has safeguards and standbys, and an operator who makes mistakes.
+//! In the last one workers fail while other local volumes are copied.
 //! If the cluster avoids degraded providers, half of the runs in the first kind have partial failures.
 //!
 //! All of it is a function of the manifest and a [`SwarmSeed`]. Knows no world, thread or file.
@@ -18,6 +19,7 @@ mod corpus;
 mod data_fit;
 mod databases;
 mod faults;
+mod local_volumes;
 mod mistakes;
 mod moments;
 mod operations;
@@ -67,6 +69,9 @@ const DATABASE_WORLDS: u64 = 5_000_000_000;
 /// The worlds with an operator have the numbers above this one.
 const OPERATOR_WORLDS: u64 = 6_000_000_000;
 
+/// The worlds with local volumes that are copied have the numbers above this one.
+const VOLUME_WORLDS: u64 = 7_000_000_000;
+
 /// The cluster of a block of runs, before its faults. Equal numbers give equal worlds.
 #[derive(Debug, Clone)]
 pub struct SwarmWorld {
@@ -103,14 +108,14 @@ fn aims_at_procedures(world: u64) -> bool {
     world > PROCEDURE_WORLDS && world <= DATABASE_WORLDS
 }
 
-/// Whether a database on local volumes moves in the world with this number.
-fn moves_databases(world: u64) -> bool {
+/// Whether data on local volumes moves in the world with this number.
+fn moves_local_data(world: u64) -> bool {
     world > DATABASE_WORLDS && !has_operator(world)
 }
 
 /// Whether an operator makes mistakes in the world with this number.
 fn has_operator(world: u64) -> bool {
-    world > OPERATOR_WORLDS
+    world > OPERATOR_WORLDS && world <= VOLUME_WORLDS
 }
 
 impl SwarmWorld {
@@ -121,13 +126,16 @@ impl SwarmWorld {
     pub fn new(manifest: &Arc<Manifest>, path: &str, number: u64) -> Result<Self, MeshFull> {
         let inputs = TopologyInputs::default();
         let own = || Topology::resolve(manifest, &inputs);
-        let varied = Arc::new(match moves_databases(number) {
-            true => topology::varied(&databases::with_local_database(manifest, number), number),
-            false if has_operator(number) => {
-                topology::varied(&mistakes::with_standbys(manifest), number)
-            }
-            false => topology::varied(manifest, number),
-        });
+        let adapted = if number > VOLUME_WORLDS {
+            local_volumes::with_local_volumes(manifest)
+        } else if moves_local_data(number) {
+            databases::with_local_database(manifest, number)
+        } else if has_operator(number) {
+            mistakes::with_standbys(manifest)
+        } else {
+            Manifest::clone(manifest)
+        };
+        let varied = Arc::new(topology::varied(&adapted, number));
         let topology = Topology::resolve(&varied, &inputs).or_else(|_| own())?;
         let mut rng = Seed(number).stream("world", "swarm-start");
         let has_cluster = manifest.spec.kubernetes.is_some();

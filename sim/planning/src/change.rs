@@ -8,6 +8,7 @@
 mod cells;
 mod data;
 mod data_section;
+mod egress;
 mod kept_volumes;
 mod plan_risk;
 mod planned;
@@ -17,6 +18,7 @@ mod simulated;
 mod summary;
 
 pub use data::{DataForecast, VolumeTolerance};
+pub use egress::MoveEgress;
 pub(crate) use kept_volumes::{design_after, kept_sentence};
 pub use prices::price_sentence;
 pub use simulated::SimulatedChange;
@@ -172,8 +174,11 @@ pub fn forecast_change(
     let hours = expected.0 as f64 / 3.6e12;
     let kept = design_after(&before, new)?;
     let volumes = DataForecast::of(&plan, kept.as_ref().and_then(kept_sentence));
+    let egress = MoveEgress::of(&plan.volume_moves, &designs.map(|it| &it.topology), data);
+    let mut overview = overview.sentences();
+    overview.extend(egress.as_ref().map(MoveEgress::sentence));
     Ok(ChangeForecast {
-        overview: overview.sentences(),
+        overview,
         steps: walked.steps,
         held: plan
             .held

@@ -243,6 +243,10 @@ pub enum BilledItem {
     Disk,
     /// A hosted zone of DNS.
     Zone,
+    /// Object storage.
+    Bucket,
+    /// The minimum charge for object storage.
+    BucketMinimum,
 }
 
 /// All tables, and the user's terms.

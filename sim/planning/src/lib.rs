@@ -30,3 +30,4 @@ pub mod simulated_losses;
 pub mod sizing;
 pub mod suite_check;
 mod unknowns;
+pub mod volume_backups;

@@ -144,7 +144,7 @@ fn missing_parts(impact: &ClusterImpact) -> f64 {
     entries as f64 + pods.sum::<f64>()
 }
 
-/// The manifest declares no backups of volumes; etcd has its snapshots.
+/// Backups of volumes do not count, because no simulation confirms them. etcd's snapshots do.
 fn data_loss_result(asked: &str, limit: f64, rows: &[&LossRow]) -> ObjectiveResult {
     let asked = format!("lose no more than {asked} of data");
     let mut volumes = rows.iter().flat_map(|row| &row.impact.volumes);

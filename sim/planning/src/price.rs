@@ -25,7 +25,7 @@ mod traffic;
 mod unpriced;
 mod zone;
 
-pub(crate) use copy::copy_price;
+pub(crate) use copy::{copy_price, egress_rate};
 pub use disks::{PoolDisk, pool_disks};
 pub(crate) use existing::{cloud_of, existing_month};
 pub(crate) use missing::missing_in_either;

@@ -17,6 +17,7 @@ use crate::objectives::{self, ObjectiveResult};
 use crate::price::{DesignPrice, PriceOptions, price};
 use crate::progress::ReportProgress;
 use crate::simulated_losses::{IntactCluster, SimulatedLoss, simulate_loss};
+use crate::volume_backups::{BackupEstimate, estimate_backups};
 use domain_map::failure_domain_map;
 pub use opening::LossesToRecord;
 use quorate_manifest::manifest::{Manifest, UnknownInput};
@@ -70,6 +71,9 @@ pub struct PlanningReport {
     pub distance: DistanceCosts,
     /// Its price.
     pub price: DesignPrice,
+    /// The recovery point, recovery time and price of `spec.volumeBackups`, if it is set.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub volume_backups: Option<BackupEstimate>,
     /// Better designs; none if they were not asked for.
     pub advice: Option<Advice>,
     #[serde(skip)]
@@ -157,6 +161,7 @@ fn report_of(
         capacity,
         distance: distance(&design, data),
         price: price(&design, data, &priced),
+        volume_backups: estimate_backups(&design, data),
         advice: searched,
         data: data.clone(),
         map: failure_domain_map(&design),

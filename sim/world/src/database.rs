@@ -195,6 +195,13 @@ impl SimDatabase {
         }
     }
 
+    /// A replica has an old volume again, which lacks the writes since this time.
+    pub fn restore_copy(&mut self, at: usize, since: Time) {
+        if let Some(restored) = self.copies.get_mut(at) {
+            *restored = copy(MissingData::Since(since));
+        }
+    }
+
     /// The primary, which was just observed, is told to end. The replica that has all its writes first takes over
     /// then. If none has them within the grace period, the end counts as a loss of the primary.
     pub fn shut_down_primary(&mut self, now: Time) {

@@ -30,6 +30,7 @@ mod schedule;
 mod settings;
 mod taints;
 mod volume;
+mod volume_binding;
 mod workload;
 mod writers;
 

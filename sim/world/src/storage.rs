@@ -14,9 +14,11 @@ mod local;
 mod longhorn;
 mod losses;
 mod monitors;
+mod moves;
 mod nodes;
 mod provisioner;
 mod replicas;
+mod retained;
 #[cfg(test)]
 mod tests;
 mod view;
@@ -25,6 +27,7 @@ mod volumes;
 pub use env::{NodeCondition, StorageEnv, StorageNote, VolumeId, VolumeUse};
 pub(crate) use losses::volume_name;
 pub use losses::{DiskLoss, LostData};
+pub(crate) use moves::{MoveEnd, SimMove};
 pub use nodes::{COPY_RATE, StorageNodeSpec};
 pub use replicas::COMPARED;
 
@@ -35,7 +38,7 @@ use provisioner::Provisioner;
 use quorate_manifest::manifest::{DataSet, Domain, StorageEngine};
 use quorate_manifest::time::Span;
 use replicas::ReplicaSet;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use volumes::{Backing, SimVolume, VolumeTemplate};
 
 /// How often the model has to observe the world.
@@ -61,6 +64,12 @@ pub struct SimStorage {
     nodes: StorageNodes,
     templates: BTreeMap<u16, VolumeTemplate>,
     volumes: BTreeMap<VolumeId, SimVolume>,
+    /// The volumes of removed database replicas, each with its machine.
+    retained: BTreeMap<(VolumeId, EndpointId), SimVolume>,
+    /// The moves of local volumes that have begun.
+    pub(crate) moves: BTreeMap<VolumeId, SimMove>,
+    /// The machines that volumes have left whose pods have not been Ready since.
+    pub(crate) previous_copies: BTreeSet<(VolumeId, EndpointId)>,
     ceph: SimCeph,
     /// None: the user provides local volumes, at any time.
     provisioner: Option<Provisioner>,
@@ -144,7 +153,8 @@ impl SimStorage {
     pub fn observe(&mut self, env: &impl StorageEnv, uses: &[VolumeUse]) -> Vec<StorageNote> {
         let mut notes = Vec::new();
         self.nodes.observe(env);
-        for set in all_sets(&self.volumes, &self.ceph) {
+        let retained = self.retained.values().filter_map(SimVolume::own_set);
+        for set in all_sets(&self.volumes, &self.ceph).chain(retained) {
             set.count_usage(&mut self.nodes);
         }
         for claimed in uses {
@@ -155,6 +165,7 @@ impl SimStorage {
         self.observe_ceph(env, uses, &mut notes);
         for claimed in uses {
             self.observe_volume(env, claimed, &mut notes);
+            self.observe_move(env, claimed);
         }
         notes
     }

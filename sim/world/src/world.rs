@@ -40,6 +40,7 @@ mod shared;
 mod tally;
 mod unrest;
 mod view;
+mod volume_groups;
 mod volumes;
 mod writes;
 

@@ -13,6 +13,7 @@ mod local_api;
 mod pem;
 mod route;
 mod turns;
+mod volume_memory;
 
 pub use authorities::ClusterAuthorities;
 use background::BackgroundTasks;
@@ -26,6 +27,7 @@ pub(crate) use local_api::LocalApi;
 pub(crate) use pem::Certificates;
 pub(crate) use route::{ControlPlaneRoute, OpenGateways};
 pub(crate) use turns::NodeTurns;
+use volume_memory::VolumeMemory;
 
 use crate::addons::DryRuns;
 use crate::detached_jobs::{DetachedJobs, NodeJobs};
@@ -70,6 +72,7 @@ pub struct ClusterAccess<R> {
     /// The add-ons that are being applied, and the snapshot before a membership change.
     pub(crate) background: BackgroundTasks,
     pub(crate) dry_runs: DryRuns,
+    pub(crate) volume_memory: VolumeMemory,
     known: KnownCluster,
     /// The cluster's certificate authorities, once they are known.
     ca: Mutex<KnownCa>,
@@ -106,6 +109,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             turns: NodeTurns::default(),
             background: BackgroundTasks::default(),
             dry_runs: DryRuns::default(),
+            volume_memory: VolumeMemory::default(),
             known: KnownCluster::default(),
             ca: Mutex::default(),
             cache: Mutex::default(),
@@ -241,6 +245,11 @@ impl<R: JobRunner> ClusterAccess<R> {
         }
         kept.degraded = machines;
         is_affected
+    }
+
+    /// Whether any machine is known to have a bad network.
+    pub(crate) fn has_degraded(&self) -> bool {
+        !self.lock_cache().degraded.is_empty()
     }
 
     /// Forgets route and tunnels.

@@ -27,9 +27,12 @@ mod taints;
 mod takes_pods;
 mod tokens;
 
+pub(crate) use drain::{evict, try_eviction};
 pub(crate) use error::{api_error, with_timeout};
 pub(crate) use exec::{ExecTarget, exec};
-pub(crate) use node_state::{CONTROL_PLANE, DRAINED, is_control_plane, node_ready, unschedulable};
+pub(crate) use node_state::{
+    CONTROL_PLANE, DRAINED, internal_addresses, is_control_plane, node_ready, unschedulable,
+};
 pub(crate) use observe::Scope;
 pub(crate) use pages::{PAGE_OBJECTS, PAGE_TIMEOUT, Pages, pods_on};
 pub(crate) use pod_state::{has_ended, is_evictable, is_ready, is_terminating, milli};

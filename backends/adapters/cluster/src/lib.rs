@@ -36,6 +36,10 @@ pub use kubeadm::{
 };
 pub use listing::{ClusterListing, KubeconfigSearch, ListingError};
 pub use pushgateway::{PushError, push_metrics};
+pub use storage::backups::{
+    BackupResult, ClaimRecovery, ClaimRestore, RecoveredClaims, ResticSnapshot, RestoreTarget,
+    RestoredClaim, VolumeBackupClient,
+};
 
 use quorate_hosts::{JobRunner, MachineAdapter, SshRunner};
 use quorate_manifest::manifest::Manifest;
@@ -145,6 +149,16 @@ impl<R: JobRunner> ClusterAdapter<R> {
     ) -> Result<Vec<WorkloadReplicas>, ApiError> {
         let read = async { api::workload_replicas(&self.access.api(addresses).await?).await };
         Box::pin(read).await
+    }
+
+    /// A client for the backups of local volumes.
+    #[must_use]
+    pub fn volume_backups<'a>(
+        &'a self,
+        addresses: &'a [(ResourceId, Ipv4Addr)],
+    ) -> VolumeBackupClient<'a, R> {
+        let access = &self.access;
+        VolumeBackupClient { access, addresses }
     }
 
     /// Whether an API server answers.

@@ -3,10 +3,13 @@
 //! Reads whatever is installed, and tells it in the engine's terms. Does not decide whether a machine
 //! may leave: the engine's guard does. [`crate::addons`] installs the storage.
 
+pub(crate) mod backups;
+mod binding;
 mod ceph;
 mod databases;
 mod local;
 mod longhorn;
+mod moves;
 mod places;
 mod requests;
 mod volumes;
@@ -20,12 +23,14 @@ pub(crate) use ceph::osd_zones;
 use crate::ClusterAccess;
 use crate::access::PublicAddresses;
 use crate::api::Pages;
+use backups::view::DatabaseBackups;
 use ceph::Ceph;
 use databases::{DatabaseAnswers, Databases};
 use k8s_openapi::api::core::v1::{Node, PersistentVolume, Pod};
 use kube::api::ListParams;
 use kube::{Client, ResourceExt as _};
 use longhorn::Longhorn;
+use moves::MoveAnswers;
 use places::Places;
 use quorate_hosts::JobRunner;
 use quorate_manifest::manifest::{Role, StorageEngine};
@@ -46,6 +51,8 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(50);
 pub(crate) struct StorageAnswers {
     volumes: Vec<PersistentVolume>,
     databases: DatabaseAnswers,
+    database_backups: DatabaseBackups,
+    moves: MoveAnswers,
     /// None if it is not installed.
     longhorn: Result<Option<Longhorn>, ApiError>,
     ceph: Result<Vec<Ceph>, ApiError>,
@@ -57,15 +64,26 @@ pub(crate) struct StorageAnswers {
 /// Only if the PersistentVolumes or the objects of databases cannot be listed.
 pub(crate) async fn read(client: &Client) -> Result<StorageAnswers, ApiError> {
     let requests = ApiRequests::new(client, READ_TIMEOUT);
+    let local = async {
+        let volumes = volumes::list(&requests).await?;
+        let (databases, moves) = tokio::try_join!(
+            DatabaseAnswers::read(&requests, &volumes),
+            MoveAnswers::read(&requests, &volumes),
+        )?;
+        Ok::<_, ApiError>((volumes, databases, moves))
+    };
     let (volumes, longhorn, ceph) = tokio::join!(
-        Box::pin(volumes_and_databases(&requests)),
+        Box::pin(local),
         Box::pin(Longhorn::read(&requests)),
         Box::pin(Ceph::read(&requests)),
     );
-    let (volumes, databases) = volumes?;
+    let (volumes, databases, moves) = volumes?;
+    let database_backups = Box::pin(DatabaseBackups::read(&requests, &volumes)).await;
     Ok(StorageAnswers {
+        database_backups,
         volumes,
         databases,
+        moves,
         longhorn,
         ceph,
     })
@@ -110,7 +128,9 @@ impl<R: JobRunner> ClusterAccess<R> {
         let mut view = merge(systems, wanted);
         let mut local = local::volumes(&places, volumes, pods);
         let databases = Databases::new(&responses.databases, &places, pods, volumes, &local);
-        let remnants = volumes.iter().filter(|it| databases.is_remnant(it));
+        let remnants = volumes
+            .iter()
+            .filter(|it| databases.is_remnant(it, &places));
         let remnants: Vec<_> = remnants.map(|volume| volume.name_any()).collect();
         local.retain(|volume| !remnants.contains(&volume.name));
         view.databases = databases.views();
@@ -120,8 +140,34 @@ impl<R: JobRunner> ClusterAccess<R> {
         }
         view.stranded = local::stranded(&places, volumes, pods);
         view.volumes.extend(local);
+        responses
+            .moves
+            .add_groups(&mut view, &self.manifest, &places, (pods, volumes));
         view.volumes
             .sort_by(|a, b| (a.system, &a.name).cmp(&(b.system, &b.name)));
+        let of_databases = &responses.database_backups;
+        view.backups =
+            backups::view::view(&self.manifest, &view, nodes, pods, volumes, of_databases);
+        view
+    }
+
+    /// The same with the usage of local volumes. During a failure, the observation does not wait for that.
+    pub(crate) async fn measured_data_view(
+        &self,
+        responses: &StorageAnswers,
+        nodes: &[Node],
+        pods: &[Pod],
+        addresses: &PublicAddresses,
+    ) -> DataView {
+        let mut view = self.data_view(responses, nodes, pods, addresses);
+        if !self.has_degraded()
+            && nodes
+                .iter()
+                .all(|it| crate::api::node_ready(it) == Some(true))
+        {
+            self.measure_groups(&mut view.volume_groups, &responses.volumes, addresses)
+                .await;
+        }
         view
     }
 
@@ -141,11 +187,15 @@ impl<R: JobRunner> ClusterAccess<R> {
             return Box::pin(self.look_after_ceph(call)).await;
         }
         let client = self.api(&call.addresses).await?;
+        if let Some(volume) = call.target.moved_volume() {
+            return self
+                .forget_route_on_error(Box::pin(self.move_volumes(&client, call, volume)).await);
+        }
         let requests = ApiRequests::new(&client, CHANGE_TIMEOUT);
         let machine = call.target.machine();
         let done = match call.verb {
-            Verb::SwitchOver | Verb::Retire => {
-                Box::pin(self.change_databases(&requests, call.verb, &machine)).await
+            _ if call.target.is_of_databases() => {
+                Box::pin(self.change_databases(&requests, call)).await
             }
             verb => (self.change(&requests, verb, &node_name(&machine))).await,
         };
@@ -153,12 +203,8 @@ impl<R: JobRunner> ClusterAccess<R> {
         Ok(Reply::Done)
     }
 
-    async fn change_databases(
-        &self,
-        requests: &ApiRequests,
-        verb: Verb,
-        machine: &ResourceId,
-    ) -> Result<(), ApiError> {
+    async fn change_databases(&self, requests: &ApiRequests, call: &Call) -> Result<(), ApiError> {
+        let machine = &call.target.machine();
         // Pods are read before claims. A successor's pod without its claims would look like the pod that has to go.
         let (nodes, pods) = tokio::try_join!(
             Pages::nodes(&requests.client),
@@ -168,7 +214,14 @@ impl<R: JobRunner> ClusterAccess<R> {
         let places = Places::new(self.cluster(), &nodes);
         let local = local::volumes(&places, &volumes, &pods);
         let databases = Databases::new(&responses, &places, &pods, &volumes, &local);
-        if verb == Verb::Retire {
+        if call.target == machine.retained_volumes() {
+            return databases.release(requests, machine).await;
+        }
+        if call.verb == Verb::Update {
+            return databases.roll_back(requests, &places, machine).await;
+        }
+        if call.verb == Verb::Retire {
+            (self.check_replica_space(&databases, &places, machine, &call.addresses)).await?;
             return databases.retire(requests, &places, machine).await;
         }
         let is_kept = |machine: &ResourceId| self.has_role(machine, Role::Worker);

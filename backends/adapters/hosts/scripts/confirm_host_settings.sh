@@ -5,6 +5,7 @@
 check_prepared
 lock
 if [ -e "$trial/healthy" ] && [ "$(cat "$trial/digest")" = "$Q_DIGEST" ]; then
+    set_backup_timer
     write_file "$host_settings/applied" <"$trial/settings"
     end_trial confirmed
 fi

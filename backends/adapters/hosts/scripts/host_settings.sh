@@ -172,8 +172,27 @@ set_pool_sysctls() {
     set_boot_file "$pool_sysctls" "$(printf '%s\n' "$1" | sed 's/ / = /')"
 }
 
+# Starts the timer of volume backups if the machine has their script, and removes it otherwise.
+set_backup_timer() {
+    systemd || return 0
+    backup_unit=/etc/systemd/system/quorate-backup
+    if [ -e /var/lib/quorate-backup/backup.sh ]; then
+        printf '%s\n' '[Unit]' 'Description=Volume backups of Quorate' '[Service]' 'Type=oneshot' \
+            'ExecStart=/bin/sh /var/lib/quorate-backup/backup.sh' 'CPUWeight=20' 'IOWeight=20' 'OOMScoreAdjust=1000' |
+            write_if_changed "$backup_unit.service"
+        printf '%s\n' '[Timer]' 'OnCalendar=minutely' 'AccuracySec=1s' '[Install]' 'WantedBy=timers.target' |
+            write_if_changed "$backup_unit.timer"
+        systemctl enable --quiet --now quorate-backup.timer
+    elif [ -e "$backup_unit.timer" ]; then
+        systemctl disable --quiet --now quorate-backup.timer
+        systemctl stop quorate-backup.service
+        rm -rf /var/lib/quorate-backup "$backup_unit.timer" "$backup_unit.service"
+    fi
+}
+
 remove_host_settings() {
     set_pool_sysctls ''
     set_pool_modules ''
     set_pool_files ''
+    set_backup_timer
 }

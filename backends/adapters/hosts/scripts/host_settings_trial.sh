@@ -83,7 +83,7 @@ test_changed_files() {
     configures_sshd=
     for path in $(changed_paths); do
         case $path in
-        "$containerd_config" | "$registry_hosts"/* | "$host_settings"/*) continue ;;
+        "$containerd_config" | "$registry_hosts"/* | "$host_settings"/* | /var/lib/quorate-backup/*) continue ;;
         "$pool_sysctls" | "$pool_modules") ;;
         /etc/ssh/sshd_config* | /etc/default/ssh | /etc/sysconfig/sshd | */systemd/system/ssh*) configures_sshd=yes ;;
         */sysctl.d/*.conf | /etc/sysctl.conf)

@@ -4,14 +4,14 @@ mod files;
 mod redaction;
 mod trial;
 
-pub use files::expanded;
+pub use files::{ContentError, expanded, read_login, read_password};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use files::{ManagedFile, managed_files};
 use quorate_manifest::manifest::{Manifest, NodePool};
 use quorate_model::call::{ApiError, ErrorClass};
-use quorate_model::host_settings::{host_settings, pool_registries};
+use quorate_model::host_settings::{host_settings, pool_backups, pool_registries};
 use quorate_model::resource::{NodeSettings, ResourceId};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
@@ -58,9 +58,13 @@ impl HostSettingsSource {
         let sysctls = pool.sysctls.iter();
         let sysctls: Vec<_> = sysctls.map(|(name, it)| format!("{name} {it}")).collect();
         let registries = pool_registries(&self.manifest, pool).len();
+        let mut packages = pool.packages.clone();
+        if pool_backups(&self.manifest, pool).is_some() {
+            packages.extend(["restic", "jq", "curl"].map(str::to_owned));
+        }
         let arguments = vec![
             ("Q_FILES", files.join("\n")),
-            ("Q_PACKAGES", pool.packages.join(" ")),
+            ("Q_PACKAGES", packages.join(" ")),
             ("Q_MODULES", pool.kernel_modules.join(" ")),
             ("Q_SYSCTLS", sysctls.join("\n")),
             ("Q_REGISTRIES", registries.to_string()),

@@ -45,13 +45,16 @@ mod traffic;
 mod transfer;
 mod trial;
 mod upload;
+pub mod volume_backups;
 mod x509;
 
 pub use destination::{SshDestination, SshDestinations, SshIdentity};
 pub use haproxy::{READINESS_PORT, READYZ_PATH, ServiceOptions, WEIGHTS_ADDRESS};
 pub use health::{LinkHealth, NetworkReport};
 pub use host_keys::{HostKeyStore, MemoryHostKeys, key_fingerprint};
-pub use host_settings::{HostSettingsSource, expanded, unreadable_sources};
+pub use host_settings::{
+    ContentError, HostSettingsSource, expanded, read_login, read_password, unreadable_sources,
+};
 pub use install::services_script;
 pub use job::{JobOutput, JobRunner, MachineJob, SshTunnel, shell_quoted};
 pub use known_hosts::keys_known_to_user;
@@ -334,6 +337,24 @@ impl<R: JobRunner> MachineAdapter<R> {
         job: MachineJob<'_>,
     ) -> Result<JobOutput, ApiError> {
         self.machine(machine, addresses)?.run(job).await
+    }
+
+    /// Installs the distribution's package with the name of a program, unless the machine has that program.
+    ///
+    /// # Errors
+    /// As [`Self::call`].
+    pub async fn install_program(
+        &self,
+        machine: &ResourceId,
+        addresses: &[(ResourceId, Ipv4Addr)],
+        program: &str,
+    ) -> Result<(), ApiError> {
+        let parts = [scripts::PACKAGES, scripts::INSTALL_PROGRAM];
+        let limit = std::time::Duration::from_secs(600);
+        let job = MachineJob::changing("install a package", &parts, limit);
+        let job = job.with("Q_PROGRAM", program.to_owned());
+        let machine = self.machine(machine, addresses)?;
+        machine.run_with_packages(job).await.map(drop)
     }
 
     /// Opens a tunnel through a machine to an address that the machine can reach.

@@ -57,3 +57,4 @@ pub(crate) const HOST_SETTINGS_ROLLBACK: &str =
 pub(crate) const HOST_SETTINGS_TRIAL: &str = include_str!("../scripts/host_settings_trial.sh");
 pub(crate) const CONFIRM_HOST_SETTINGS: &str = include_str!("../scripts/confirm_host_settings.sh");
 pub(crate) const MACHINE_HEALTH: &str = include_str!("../scripts/machine_health.sh");
+pub(crate) const INSTALL_PROGRAM: &str = include_str!("../scripts/install_program.sh");

@@ -39,6 +39,7 @@ pub mod snapshot_folder;
 pub mod state;
 pub mod trial;
 pub mod unfinished;
+pub mod volumes;
 pub mod witnesses;
 pub mod world;
 

@@ -1,6 +1,6 @@
 //! `quorate recover`: brings back a cluster of which nothing is left but a backup of etcd in a
 //! bucket. `apply` makes the first control plane, `etcd restore` gives it the data, and `apply` makes the
-//! rest.
+//! rest. Then the local volumes are restored.
 //!
 //! A file remembers which snapshot was chosen and whether it is restored, so the same command
 //! continues after an interruption.
@@ -9,19 +9,20 @@ mod choice;
 mod error;
 mod first_node;
 mod progress;
+mod restic;
+mod source;
+mod volumes;
 
 pub use first_node::{drive_until_initialized, is_initialized};
 pub(crate) use progress::RecoveryProgress;
 
-use crate::backup::backup_of;
 use crate::context::ClusterContext;
 use crate::error::OperationError;
 use crate::restore::{self, RestoreOptions};
-use crate::{runtime, snapshot_folder, state};
+use crate::{snapshot_folder, state};
 use choice::BackupRequest;
 use error::RecoverError;
-use quorate_backup::{BackupBucket, OpenedBackup, StoredBackup};
-use quorate_bucket::BucketUrl;
+use quorate_backup::{OpenedBackup, StoredBackup};
 use quorate_cluster::{
     ClusterAuthorities, EncryptionKeys, RestoreProgress, StoredSnapshot, check_keys,
 };
@@ -29,6 +30,7 @@ use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::plain;
 use quorate_reconcile::journal::JournalState;
 use quorate_state::{StoreError, make_private_dir};
+use source::BackupSource;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
@@ -40,8 +42,8 @@ pub const RECOVER_COMMAND: &str = "quorate recover";
 pub struct RecoverOptions {
     /// The URL of the backup bucket. The default is in the manifest.
     pub from: Option<String>,
-    /// The file with the age identity that decrypts backups.
-    pub identity: PathBuf,
+    /// The file with the age identity that decrypts backups. Without it, those of `spec.volumeBackups` are used.
+    pub identity: Option<PathBuf>,
     /// The name of the backup. The default is the newest one.
     pub snapshot: Option<String>,
     /// The UID of the cluster, if several have the same name.
@@ -78,6 +80,9 @@ pub fn recover(
     if manifest.spec.kubernetes.is_none() {
         return Err(restore::RestoreError::NoKubernetes.into());
     }
+    if options.identity.is_none() && manifest.spec.volume_backups.is_none() {
+        return Err(RecoverError::NoIdentity.into());
+    }
     let dir = state::local_dir(place, context.name());
     let unusable = |error| RecoverError::File(dir.clone(), error);
     make_private_dir(&dir).map_err(unusable)?;
@@ -102,6 +107,8 @@ pub fn recover(
                 snapshot: name,
                 uid,
                 restored: false,
+                from_volume_backups: options.identity.is_none(),
+                claims: None,
             }
         }
     };
@@ -109,9 +116,31 @@ pub fn recover(
         restore_data(context, options, steps, &dir, &mut progress, founded)?;
     }
     context.messages.write("\nJoining the other machines:\n");
-    steps.join_others()?;
+    join_and_restore_volumes(context, steps, &dir, &mut progress)?;
+    if let Some(claims) = &progress.claims {
+        volumes::conclude(context.messages, claims)?;
+    }
     fs::remove_file(RecoveryProgress::file(&dir)).map_err(unusable)?;
     Ok(())
+}
+
+fn join_and_restore_volumes(
+    context: &ClusterContext,
+    steps: &impl RecoverySteps,
+    dir: &Path,
+    progress: &mut RecoveryProgress,
+) -> Result<(), OperationError> {
+    let joined = steps.join_others();
+    if progress.pending_claims().is_empty() || matches!(joined, Err(OperationError::Stopped)) {
+        return joined;
+    }
+    // An add-on may have failed only because its pods wait for their data. But if nodes are missing, the volumes
+    // would be crowded onto the others.
+    if joined.is_err() && !volumes::have_all_workers_joined(context)? {
+        return joined;
+    }
+    volumes::restore(context, dir, progress)?;
+    joined.or_else(|_| steps.join_others())
 }
 
 /// Makes the first control plane, unless there is one, and restores the snapshot onto it.
@@ -160,6 +189,7 @@ fn restore_data(
         encryption_keys: keys,
         ..RestoreOptions::default()
     })?;
+    progress.claims = volumes::prepare(context)?;
     progress.restored = true;
     progress.save(dir).map_err(unusable)?;
     Ok(())
@@ -172,21 +202,13 @@ fn known_cluster(place: &Path) -> Result<JournalState, StoreError> {
     Ok(JournalState::replay(&journal))
 }
 
-fn bucket(options: &RecoverOptions, manifest: &Manifest) -> Result<BackupBucket, RecoverError> {
-    let named = backup_of(manifest).map(|backups| backups.to.clone());
-    let from = options.from.clone().or(named);
-    let from = from.ok_or(RecoverError::NoBucket)?;
-    let from = BucketUrl::parse(&from)?;
-    Ok(BackupBucket::open(&from, &manifest.metadata.name)?)
-}
-
 /// The backup that the user wants. `known` is the identity that the state has.
 fn choose(
     options: &RecoverOptions,
     manifest: &Manifest,
     known: Option<u64>,
 ) -> Result<StoredBackup, RecoverError> {
-    let all = runtime::block_on(bucket(options, manifest)?.list());
+    let all = BackupSource::open(options, manifest)?.list();
     let wish = BackupRequest {
         cluster: &manifest.metadata.name,
         uid: options.uid,
@@ -216,8 +238,7 @@ fn fetch(
     let given = given.transpose()?;
     let folder = snapshot_folder::of(dir, backup.uid);
     make_private_dir(&folder).map_err(|error| RecoverError::File(folder.clone(), error))?;
-    let bucket = bucket(options, manifest)?;
-    let fetched = runtime::block_on(bucket.fetch(backup, &options.identity, &folder));
+    let fetched = BackupSource::open(options, manifest)?.fetch(backup, &folder);
     let OpenedBackup { snapshot, beside } = fetched?;
     let authorities = ClusterAuthorities::read(|path| {
         let file = beside.iter().find(|file| file.path == path);

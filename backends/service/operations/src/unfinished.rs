@@ -49,6 +49,8 @@ pub enum OperationKind {
     CertificateRenewal,
     /// The installation or upgrade of an add-on, such as a Helm release.
     Addon,
+    /// The move of local volumes to another node.
+    VolumeMove,
 }
 
 /// An operation that is running, has failed or was interrupted.

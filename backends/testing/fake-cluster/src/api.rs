@@ -259,7 +259,13 @@ fn evict(store: &mut FakeObjects, path: &str, body: &Value) -> Response {
         )
             .into_response();
     }
-    match store.objects.remove(pod) {
+    let is_dry_run = body["deleteOptions"]["dryRun"].is_array();
+    let found = if is_dry_run {
+        store.objects.get(pod).cloned()
+    } else {
+        store.objects.remove(pod)
+    };
+    match found {
         Some(_) => (
             StatusCode::CREATED,
             Json(json!({"kind": "Status", "status": "Success"})),

@@ -9,5 +9,7 @@ mod shop;
 
 pub use api::{FakeApi, FakeObjects, FakeProgram, merge};
 pub use etcd::{TestEtcd, TestPki};
-pub use machines::{FakeMachines, FakeRunner, credentials, machine_adapter, serve_control_plane};
+pub use machines::{
+    FakeMachines, FakeRunner, credentials, machine_adapter, serve_control_plane, serve_machines,
+};
 pub use shop::{call, control_plane, manifest};

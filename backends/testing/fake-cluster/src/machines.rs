@@ -130,11 +130,15 @@ pub fn machine_adapter(lab: &Arc<FakeMachines>) -> Arc<MachineAdapter<FakeRunner
 
 /// An API server that also answers as the etcd member of control plane 1, and machines that lead to it.
 pub async fn serve_control_plane() -> (FakeApi, Arc<MachineAdapter<FakeRunner>>) {
+    serve_machines(FakeMachines::default()).await
+}
+
+/// The same with machines that also have these responses.
+pub async fn serve_machines(mut lab: FakeMachines) -> (FakeApi, Arc<MachineAdapter<FakeRunner>>) {
     let pki = TestPki::new(&[]);
     let api = FakeApi::serve(&pki).await;
     let member = json!({"header": {"member_id": "7"}, "leader": "7"});
     api.put("/v3/maintenance/status", member);
-    let mut lab = FakeMachines::default();
     for port in [2379, 6443] {
         let here = SocketAddrV4::new(Ipv4Addr::LOCALHOST, port);
         lab.routes.insert((control_plane(1), here), api.at);

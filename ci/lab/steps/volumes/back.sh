@@ -17,7 +17,7 @@ back_written_elsewhere() {
   awk -v node="$BACK_TO" -v since="$LOAD_BEGAN" '$1 > since && $3 == node { count++ } END { exit count < 10 }' "$LOGS/stuck.writes"
 }
 
-back_cause_reported() { apply_says 120 "is not Ready on $BACK_TO: .*[Rr]eadiness.*previous copy stays on $BACK_FROM"; }
+back_cause_reported() { apply_says 120 "to $CLUSTER/w-b/1: the pod stuck.*[Rr]eadiness.*previous copy stays"; }
 
 # back_old_copy_stays IDENTITY DIRECTORY CHECKSUM
 back_old_copy_stays() { still_runs w-back "$1" && [ "$(tree_sum "$2")" = "$3" ]; }

@@ -59,6 +59,8 @@ pub(super) fn note(notes: &mut Notes, seen: &Observation) {
         }
     }
     notes.problems.extend(losses(seen));
+    super::backups::note(notes, &data.backups);
+    super::databases::note(notes, &copies);
     note_local_volumes(notes, data);
 }
 

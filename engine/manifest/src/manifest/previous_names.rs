@@ -30,6 +30,8 @@ impl Manifest {
             .iter_mut()
             .flat_map(|it| &mut it.etcd.backup);
         let of_services = of_orchestrator.chain(backups.flat_map(|it| &mut it.provider));
+        let volume_backups = spec.volume_backups.iter_mut();
+        let of_services = of_services.chain(volume_backups.flat_map(|it| &mut it.provider));
         for name in of_pools.chain(of_names).chain(preferred).chain(of_services) {
             *name = providers.previous(name).to_owned();
         }

@@ -28,6 +28,7 @@ mod service_routing;
 mod spread;
 mod ssh;
 mod toleration;
+mod volume_backups;
 mod workload;
 mod workload_object;
 mod workload_source;
@@ -58,6 +59,7 @@ pub use service_routing::*;
 pub use spread::*;
 pub use ssh::*;
 pub use toleration::*;
+pub use volume_backups::*;
 pub use workload::*;
 pub use workload_object::*;
 pub use workload_source::*;
@@ -178,6 +180,10 @@ pub struct Cluster {
     /// protected.
     #[serde(default, skip_serializing_if = "VolumeConsent::is_empty")]
     pub volumes: VolumeConsent,
+    /// Scheduled backups of local volumes to an S3-compatible bucket. If omitted, the data of a local
+    /// volume is lost with its machine.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub volume_backups: Option<VolumeBackups>,
     /// Limits for automatic repair: how many machines are repaired at a time, and how many
     /// unreachable machines count as an outage.
     #[serde(default, skip_serializing_if = "Repair::is_default")]

@@ -19,6 +19,9 @@ pub struct DataView {
     /// The databases whose replicas are in local volumes among these, in order of name.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub databases: Vec<DatabaseView>,
+    /// The other local volumes, in the groups in which they move.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub volume_groups: Vec<super::VolumeGroupView>,
     /// The machines that the replicated storage knows, in order. One that no longer exists is here
     /// until the storage has forgotten it.
     pub nodes: Vec<StorageNodeView>,
@@ -38,6 +41,9 @@ pub struct DataView {
     /// The names of local volumes that are older than their Node, and whose pods are all Pending.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub stranded: BTreeSet<String>,
+    /// The state of volume backups.
+    #[serde(skip_serializing_if = "super::BackupsView::is_empty")]
+    pub backups: super::BackupsView,
 }
 
 impl DataView {
@@ -77,11 +83,19 @@ pub struct VolumeView {
     pub copies: Vec<VolumeReplicaView>,
 }
 
+/// Whether the names have that of the volume, or those of all its claims.
+#[must_use]
+pub fn names_volume(names: &[String], volume: &VolumeView) -> bool {
+    let is_named = |claim: &String| super::consent::names_claim(names, claim);
+    names.contains(&volume.name)
+        || (!volume.claims.is_empty() && volume.claims.iter().all(is_named))
+}
+
 /// What keeps a volume.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum VolumeSystem {
-    /// The disk of one node: `local`, `hostPath`, local-path. Only a database can move its data.
+    /// The disk of one node: `local`, `hostPath`, local-path.
     Local,
     /// Longhorn: the copies are its replicas.
     Longhorn,

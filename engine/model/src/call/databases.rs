@@ -26,6 +26,12 @@ pub struct DatabaseView {
     pub primary: Option<String>,
     /// Its replicas that have a volume on a machine, in order of name.
     pub replicas: Vec<ReplicaView>,
+    /// Only the readiness of its pods says whether they have caught up, and they have no readiness probe.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_readiness_probe: bool,
+    /// Why one of its pods is not Ready, as a sentence that names the pod.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pod_problem: Option<String>,
 }
 
 /// One replica of a database.
@@ -44,6 +50,19 @@ pub struct ReplicaView {
     /// the pod's rules allow. A rule that is not understood is such a reason, too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub no_successor: Option<String>,
+    /// Quorate has retained its volumes and deleted their claims, and has not released the volumes yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retained: Option<RetainedVolumes>,
+}
+
+/// What can become of the retained volumes of a replica. They are released when the database has all its replicas.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RetainedVolumes {
+    /// They can only be released.
+    Kept,
+    /// The successor has not become Ready, and the replica can get them back.
+    Returnable,
 }
 
 /// Whether a replica has the writes of its database.
@@ -60,8 +79,8 @@ pub enum ReplicaState {
     Unknown,
     /// Quorate has marked it to be given up, and its claims or its pod still exist.
     Retiring,
-    /// Quorate has given it up: its claims and its pod are gone. It is listed until its node is deleted or takes
-    /// pods again.
+    /// Quorate has given it up: its claims and its pod are gone. It is listed until its node is deleted, or takes
+    /// pods again and has no retained volume of it.
     Retired,
 }
 

@@ -1,6 +1,6 @@
 //! Whether a database can do without a replica. The data guard asks this, and so does the adapter that removes the replica.
 
-use super::databases::{DatabaseView, ReplicaState, ReplicaView};
+use super::databases::{DatabaseView, ReplicaState, ReplicaView, RetainedVolumes};
 use crate::resource::ResourceId;
 
 /// Says whether a machine works. The cluster may show its replicas as current for a while after its end.
@@ -21,6 +21,8 @@ pub enum DatabaseRefusal {
     Unsettled(String),
     /// No node could take the successor, for this cause.
     NoSuccessor(String),
+    /// An empty successor would count as up to date.
+    NoReadinessProbe,
     /// The replica is the primary.
     Primary,
 }
@@ -51,6 +53,11 @@ impl DatabaseRefusal {
             Self::NoSuccessor(why) => {
                 format!("no node can take a new replica of the database {database}: {why}")
             }
+            Self::NoReadinessProbe => format!(
+                "the database {database} has no readiness probe, so an empty replica would count \
+                 as up to date; add one to the container that mounts its volume, or remove the \
+                 annotation quorate.dev/replicas-needed so that Quorate copies the volume"
+            ),
             Self::Primary => format!("the node has the primary of the database {database}"),
         }
     }
@@ -95,6 +102,9 @@ impl DatabaseView {
         if own.count() >= self.wanted as usize {
             return Err(DatabaseRefusal::Together);
         }
+        if self.lacks_readiness_probe && replica.state != ReplicaState::Retiring {
+            return Err(DatabaseRefusal::NoReadinessProbe);
+        }
         self.has_current(1, |other| other.name != replica.name, works)?;
         match (replica.state, &replica.no_successor) {
             (ReplicaState::Retiring, _) => Ok(()),
@@ -102,6 +112,37 @@ impl DatabaseView {
             (ReplicaState::Primary, None) => Err(DatabaseRefusal::Primary),
             (_, None) => Ok(()),
         }
+    }
+
+    /// The removed replica on a machine that can get its volumes back, if the database still lacks a replica.
+    #[must_use]
+    pub fn next_to_roll_back(&self, machine: &ResourceId) -> Option<&ReplicaView> {
+        let current = self.living().filter(|it| it.state.is_current()).count();
+        let mut own = self.replicas.iter().filter(|it| it.machine == *machine);
+        own.find(|it| it.retained == Some(RetainedVolumes::Returnable))
+            .filter(|_| current < self.wanted as usize)
+    }
+
+    /// Whether a removed replica may take the place of its successor: the other replicas have every write.
+    pub fn allow_rollback(&self, old: &ReplicaView, works: Works) -> Result<(), DatabaseRefusal> {
+        if self.primary.as_ref() == Some(&old.name) {
+            let why = format!("the new replica {} is its primary", old.name);
+            return Err(DatabaseRefusal::Unsettled(why));
+        }
+        self.has_current(1, |it| it.name != old.name, works)
+    }
+
+    /// Why the database does not have all its replicas up to date, with the state of a pod that is not Ready.
+    #[must_use]
+    pub fn why_incomplete(&self, works: Works) -> Option<String> {
+        let reason = self
+            .has_current(0, |_| true, works)
+            .err()?
+            .describe(&self.name);
+        Some(match &self.pod_problem {
+            Some(problem) => format!("{reason}: {problem}"),
+            None => reason,
+        })
     }
 
     /// Whether the replicas that `count` are current, and are all but `missing` of the wanted ones.
@@ -128,7 +169,7 @@ impl DatabaseView {
     /// A primary whose pod is not ready has the state of any other broken replica, but may have writes that they lack.
     fn unready_primary(&self) -> Option<String> {
         let primary = self.primary.as_ref()?;
-        let state = self.replicas.iter().find(|it| it.name == *primary)?.state;
+        let state = self.living().find(|it| it.name == *primary)?.state;
         matches!(state, ReplicaState::Unknown | ReplicaState::CatchingUp)
             .then(|| format!("its primary {primary} is not ready"))
     }

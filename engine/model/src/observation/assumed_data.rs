@@ -3,8 +3,8 @@
 //! Where copies are is an assumption: evenly over the workers, and apart as the storage would keep them.
 
 use crate::call::{
-    DataView, DatabaseView, ReplicaState, ReplicaView, StorageNodeView, VolumeReplicaState,
-    VolumeReplicaView, VolumeSystem, VolumeView,
+    DataView, DatabaseView, ReplicaState, ReplicaView, StorageNodeView, VolumeGroupView,
+    VolumePlacement, VolumeReplicaState, VolumeReplicaView, VolumeSystem, VolumeView,
 };
 use crate::topology::{Node, Topology};
 use quorate_manifest::manifest::{CEPH_MONITORS, Domain, NodePool, Role, Storage, StorageEngine};
@@ -27,7 +27,7 @@ pub(super) fn assumed_data(topology: &Topology) -> DataView {
     let storage = spec.storage.as_ref();
     let (system, wanted, needed) = volume_replicas_of(storage);
     let spread = storage.map_or(Domain::Node, |storage| storage.spread);
-    let (mut volumes, mut databases) = (Vec::new(), Vec::new());
+    let (mut volumes, mut databases, mut volume_groups) = (Vec::new(), Vec::new(), Vec::new());
     for workload in &spec.workloads {
         let Some(data) = workload.data.filter(|_| !workers.is_empty()) else {
             continue;
@@ -48,25 +48,13 @@ pub(super) fn assumed_data(topology: &Topology) -> DataView {
         }
         if storage.is_none() && data.replication.is_some() && workload.replicas > 1 {
             databases.push(database(&workload.name, &volumes[first..]));
+        } else if storage.is_none() {
+            volume_groups.extend(groups(&volumes[first..], &workers));
         }
     }
     databases.sort_by(|a, b| a.name.cmp(&b.name));
     if system == VolumeSystem::Ceph && !workers.is_empty() {
-        let workers = workers_that(&NodePool::takes_pods);
-        let mut copies = place(&workers, 0, CEPH_MONITORS, spread);
-        if copies.len() < CEPH_MONITORS as usize {
-            copies = place(&workers, 0, CEPH_MONITORS, Domain::Node);
-        }
-        volumes.push(VolumeView {
-            system: VolumeSystem::CephMonitors,
-            name: "monitors".to_owned(),
-            claims: Vec::new(),
-            bytes: 0,
-            wanted: CEPH_MONITORS,
-            needed: quorum(CEPH_MONITORS),
-            unused: false,
-            copies,
-        });
+        volumes.push(monitors(&workers_that(&NodePool::takes_pods), spread));
     }
     let node = |node: &&Node| StorageNodeView {
         machine: node.id.clone(),
@@ -82,8 +70,44 @@ pub(super) fn assumed_data(topology: &Topology) -> DataView {
             .collect(),
         volumes,
         databases,
+        volume_groups,
         ..DataView::default()
     }
+}
+
+fn monitors(workers: &[&Node], spread: Domain) -> VolumeView {
+    let mut copies = place(workers, 0, CEPH_MONITORS, spread);
+    if copies.len() < CEPH_MONITORS as usize {
+        copies = place(workers, 0, CEPH_MONITORS, Domain::Node);
+    }
+    VolumeView {
+        system: VolumeSystem::CephMonitors,
+        name: "monitors".to_owned(),
+        claims: Vec::new(),
+        bytes: 0,
+        wanted: CEPH_MONITORS,
+        needed: quorum(CEPH_MONITORS),
+        unused: false,
+        copies,
+    }
+}
+
+/// The local volumes of one workload, each of which can move to any worker.
+fn groups(volumes: &[VolumeView], workers: &[&Node]) -> Vec<VolumeGroupView> {
+    let group = |volume: &VolumeView| VolumeGroupView {
+        machine: volume.copies[0].machine.clone(),
+        volumes: vec![volume.name.clone()],
+        claims: volume.claims.iter().cloned().collect(),
+        capacity: volume.bytes,
+        usage: None,
+        interrupts: volumes.len() == 1,
+        placement: Ok(VolumePlacement {
+            nodes: workers.iter().map(|node| node.id.clone()).collect(),
+            pools: None,
+        }),
+        moving: None,
+    };
+    volumes.iter().map(group).collect()
 }
 
 /// A healthy database with a replica in each of these local volumes. The first one is the primary.
@@ -97,6 +121,7 @@ fn database(workload: &str, volumes: &[VolumeView]) -> DatabaseView {
             _ => ReplicaState::Current,
         },
         no_successor: None,
+        retained: None,
     };
     DatabaseView {
         name: format!("default/{workload}"),
@@ -104,6 +129,8 @@ fn database(workload: &str, volumes: &[VolumeView]) -> DatabaseView {
         needed: 1,
         unsettled: None,
         primary: None,
+        lacks_readiness_probe: false,
+        pod_problem: None,
         replicas: volumes.iter().enumerate().map(replica).collect(),
     }
 }

@@ -159,6 +159,36 @@ impl ResourceId {
         *self == self.machine().monitor()
     }
 
+    /// A local PersistentVolume of this machine: a part without a spec, which stands for the volumes that move with it.
+    #[must_use]
+    pub fn volume(&self, name: &str) -> Self {
+        self.child(&format!("volume-{name}"))
+    }
+
+    /// The name of that PersistentVolume.
+    #[must_use]
+    pub fn moved_volume(&self) -> Option<&str> {
+        self.0[self.slashes().nth(2)?..].strip_prefix("/volume-")
+    }
+
+    /// The database replicas on this machine: a part without a spec. An update rolls their removal back.
+    #[must_use]
+    pub fn replicas(&self) -> Self {
+        self.child("replicas")
+    }
+
+    /// The retained volumes of database replicas on this machine: a part without a spec, which an update releases.
+    #[must_use]
+    pub fn retained_volumes(&self) -> Self {
+        self.child("retained-volumes")
+    }
+
+    /// Whether it names such replicas or such volumes.
+    #[must_use]
+    pub fn is_of_databases(&self) -> bool {
+        *self == self.machine().replicas() || *self == self.machine().retained_volumes()
+    }
+
     /// Rook's operator in the cluster of this name: a part without a spec, which an update restarts.
     #[must_use]
     pub fn rook_operator(cluster: &str) -> Self {

@@ -15,9 +15,14 @@ impl PlanCheck<'_> {
         let Some(observed) = DataGuard::observed(self.observed) else {
             return self.unseen_replicas();
         };
+        self.volume_moves();
         let mut copies = observed.clone();
         let mut last: Option<usize> = None;
         for (at, step) in self.plan.steps.iter().enumerate() {
+            if step.moves_volumes() {
+                copies.note_move(step.resource.clone());
+                continue;
+            }
             let machine = step.resource.machine();
             let disruption = least_disruption(step);
             if let Some(disruption) = disruption {

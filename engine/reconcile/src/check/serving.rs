@@ -183,7 +183,7 @@ impl PlanCheck<'_> {
         self.works(node) && (node.schedulable || node.drained)
     }
 
-    fn creation(&self, id: &ResourceId) -> Option<usize> {
+    pub(super) fn creation(&self, id: &ResourceId) -> Option<usize> {
         let mut steps = self.by_resource.get(id)?.iter().copied();
         steps.find(|step| self.plan.steps[*step].verb == Verb::Create)
     }

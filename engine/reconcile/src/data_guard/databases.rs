@@ -1,10 +1,12 @@
 //! The rule for databases that replicate by themselves: one replica at a time is interrupted or given up, never the
 //! primary, and only while all others are current.
 
-use super::consent::{names_machine, names_volume};
 use super::{Accepted, DataGuard, DataRefusal, Disruption, Service};
 use quorate_manifest::manifest::VolumeConsent;
-use quorate_model::call::{DatabaseRefusal, DatabaseView, ReplicaState, ReplicaView, VolumeView};
+use quorate_model::call::{
+    DatabaseRefusal, DatabaseView, ReplicaState, ReplicaView, VolumeView, names_machine,
+    names_volume,
+};
 use quorate_model::resource::ResourceId;
 
 impl<'a> DataGuard<'a> {
@@ -81,9 +83,32 @@ impl<'a> DataGuard<'a> {
     #[must_use]
     pub fn replication_left(&self, machine: &ResourceId) -> Option<String> {
         self.databases_on(machine).find_map(|database| {
-            let refusal = database.has_current(0, |_| true, &|it| self.works(it));
-            Some(DataRefusal::Database(database.name.clone(), refusal.err()?).to_string())
+            let reason = database.why_incomplete(&|it| self.works(it))?;
+            let can_roll_back = database.next_to_roll_back(machine).is_some();
+            Some(if can_roll_back && database.pod_problem.is_some() {
+                format!(
+                    "{reason}; to give the pod its old volume back, put {machine} back into the \
+                     manifest and apply it"
+                )
+            } else {
+                reason
+            })
         })
+    }
+
+    /// Whether the removed replicas on a machine may get their volumes back. None if it has no such replica.
+    #[must_use]
+    pub fn allow_rollback(&self, machine: &ResourceId) -> Option<Result<(), DataRefusal>> {
+        let verdicts = self.databases_on(machine).filter_map(|database| {
+            let old = database.next_to_roll_back(machine)?;
+            let verdict = if self.works(machine) {
+                database.allow_rollback(old, &|it| self.works(it))
+            } else {
+                Err(DatabaseRefusal::Down(machine.clone()))
+            };
+            Some(verdict.map_err(|why| DataRefusal::Database(database.name.clone(), why)))
+        });
+        verdicts.reduce(Result::and)
     }
 
     /// Whether a step may do this to the replicas on a machine. Their volumes are guarded like all others.

@@ -13,8 +13,10 @@ pub enum DataRefusal {
     Unread(String),
     /// It has the last copy of these volumes, or may have.
     LastReplica(BTreeSet<String>),
-    /// It has these local volumes, which are not known as replicas of a database.
+    /// It has these local volumes, which cannot be copied now.
     OnlyReplica(BTreeSet<String>),
+    /// It has these local volumes, whose move has not begun or has not ended.
+    AwaitsMove(BTreeSet<String>),
     /// It has these volumes of replicas of a database, which have to be replaced first.
     Unmoved(BTreeSet<String>),
     /// The database with this name cannot do without its replica there now.
@@ -39,7 +41,10 @@ impl DataRefusal {
         match self {
             Self::Database(
                 _,
-                DatabaseRefusal::Together | DatabaseRefusal::Several(_) | DatabaseRefusal::Down(_),
+                DatabaseRefusal::Together
+                | DatabaseRefusal::Several(_)
+                | DatabaseRefusal::Down(_)
+                | DatabaseRefusal::NoReadinessProbe,
             ) => false,
             Self::Rebuilding(_) | Self::Database(..) => true,
             _ => false,
@@ -51,7 +56,7 @@ impl DataRefusal {
     pub fn needs_new_plan(&self) -> bool {
         matches!(
             self,
-            Self::Unmoved(_) | Self::Database(_, DatabaseRefusal::Primary)
+            Self::Unmoved(_) | Self::AwaitsMove(_) | Self::Database(_, DatabaseRefusal::Primary)
         )
     }
 
@@ -65,13 +70,12 @@ impl DataRefusal {
             Self::Unread(_) => {
                 format!("{self}; to discard the data, add {name} to spec.volumes.mayLose")
             }
-            Self::LastReplica(_) | Self::Unmoved(_) => format!(
+            Self::LastReplica(_) | Self::Unmoved(_) | Self::AwaitsMove(_) => format!(
                 "{self}; to discard the data, add {name} or the PersistentVolumeClaims to \
                  spec.volumes.mayLose"
             ),
             Self::OnlyReplica(_) => format!(
-                "{self}; if the StatefulSet replicates the data, give it the annotation \
-                 quorate.dev/replicas-needed, and Quorate moves one replica at a time; to \
+                "{self}; Quorate can move a local volume only while its node is Ready; to \
                  discard the data, add {name} or the PersistentVolumeClaims to \
                  spec.volumes.mayLose"
             ),
@@ -79,6 +83,7 @@ impl DataRefusal {
                 "{self}; to accept that, add {name} or the PersistentVolumeClaims to \
                  spec.volumes.mayInterrupt"
             ),
+            Self::Database(_, DatabaseRefusal::NoReadinessProbe) => self.to_string(),
             Self::Database(..) => format!(
                 "{self}; to accept the risk, add {name} to spec.volumes.mayInterrupt for a \
                  drain, or to mayLose for its removal"
@@ -99,6 +104,13 @@ impl fmt::Display for DataRefusal {
             Self::Unmoved(volumes) => {
                 let volumes = list_names(volumes);
                 write!(f, "the node has a database replica in {volumes}")
+            }
+            Self::AwaitsMove(volumes) => {
+                let volumes = list_names(volumes);
+                write!(
+                    f,
+                    "the node has the data of {volumes}, which has to move first"
+                )
             }
             Self::Database(name, refusal) => f.write_str(&refusal.describe(name)),
             Self::LastReplica(volumes) | Self::OnlyReplica(volumes) => {

@@ -1,11 +1,12 @@
 //! The rule for copies, and when an evacuation has ended.
 
-use super::consent::{names_machine, names_volume};
 use super::refusal::{DataRefusal, describe_volume};
 use super::{DataGuard, Disruption, Service};
 use quorate_manifest::manifest::VolumeConsent;
 use quorate_manifest::text::list_names;
-use quorate_model::call::{VolumeReplicaState, VolumeSystem, VolumeView};
+use quorate_model::call::{
+    VolumeReplicaState, VolumeSystem, VolumeView, names_machine, names_volume,
+};
 use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 
@@ -26,6 +27,8 @@ enum Harm {
     OnlyReplica,
     /// It is that of a database's replica, which has not been given up.
     Unmoved,
+    /// It is a local volume that can move, and whose move has not ended.
+    AwaitsMove,
     Unwritable {
         left: u32,
         needed: u32,
@@ -97,7 +100,9 @@ impl DataGuard<'_> {
             let lose = may_lose || names_volume(&consent.may_lose, volume);
             let interrupt = lose || may_interrupt || names_volume(&consent.may_interrupt, volume);
             match harm {
-                Harm::LastReplica | Harm::OnlyReplica | Harm::Unmoved if lose => {
+                Harm::LastReplica | Harm::OnlyReplica | Harm::Unmoved | Harm::AwaitsMove
+                    if lose =>
+                {
                     accepted.lost.extend(describe_volume(volume));
                 }
                 Harm::Unwritable { .. } if interrupt => {
@@ -117,6 +122,7 @@ impl DataGuard<'_> {
             Harm::LastReplica => DataRefusal::LastReplica(volumes),
             Harm::OnlyReplica => DataRefusal::OnlyReplica(volumes),
             Harm::Unmoved => DataRefusal::Unmoved(volumes),
+            Harm::AwaitsMove => DataRefusal::AwaitsMove(volumes),
             Harm::Unwritable { left, needed } => DataRefusal::Unwritable {
                 volumes,
                 left,
@@ -144,11 +150,10 @@ impl DataGuard<'_> {
                 let is_last = !survives && volume.system != VolumeSystem::Local;
                 return (is_last && !volume.unused).then_some(Harm::LastReplica);
             }
-            // Only its database moves the data of a local volume.
             (Disruption::Evacuate | Disruption::Destroy, VolumeSystem::Local) => {
                 return match self.replica_with(volume, machine) {
                     Some(replica) => (!self.is_retired(replica)).then_some(Harm::Unmoved),
-                    None => Some(Harm::OnlyReplica),
+                    None => self.harm_to_local(volume, machine),
                 };
             }
             // A monitor stops before its successor starts.
@@ -170,6 +175,16 @@ impl DataGuard<'_> {
         }
         let is_short = (serves && good < volume.needed) || good + 1 < volume.wanted;
         (is_short && coming > 0).then_some(Harm::Rebuilding)
+    }
+
+    fn harm_to_local(&self, volume: &VolumeView, machine: &ResourceId) -> Option<Harm> {
+        match self.group_with(volume, machine) {
+            Some(group) if group.machine == *machine && self.moved_groups.contains(&group.id()) => {
+                None
+            }
+            Some(_) if self.can_send(machine) => Some(Harm::AwaitsMove),
+            Some(_) | None => Some(Harm::OnlyReplica),
+        }
     }
 
     /// Why an evacuated machine cannot go yet. None: each volume with a copy on it has all its copies

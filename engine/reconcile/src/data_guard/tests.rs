@@ -74,6 +74,7 @@ fn verdict(view: &ClusterView, disruption: Disruption, consent: &VolumeConsent) 
         Err(DataRefusal::Unmoved(_) | DataRefusal::Database(..)) => "database",
         Err(DataRefusal::Unwritable { .. }) => "unwritable",
         Err(DataRefusal::Rebuilding(_)) => "wait",
+        Err(DataRefusal::AwaitsMove(_)) => "move",
     }
 }
 

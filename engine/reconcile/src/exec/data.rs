@@ -7,7 +7,7 @@ use super::{EventContext, Executor};
 use crate::data_guard::{DataGuard, Disruption};
 use crate::plan::{Step, WaitCondition};
 use crate::seam::Notice;
-use quorate_manifest::text::list_names;
+use quorate_manifest::text::{bytes_text, list_names};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, ClusterView, ErrorClass, ReplicaState, Verb};
 use quorate_model::resource::{Kind, ResourceId};
@@ -51,6 +51,16 @@ impl Executor {
     /// runs, and the data may be waiting for just that. Only for an engine that never ends.
     pub fn yield_to_repairs(&mut self) {
         self.yields_to_repairs = true;
+    }
+
+    /// Whether a volume move lets the engine plan again, so that a long copy delays no repair. The adapter sets
+    /// `retry_after` while the nodes copy by themselves and no pod is stopped.
+    pub(super) fn copy_yields(&self, step: u32, error: &ApiError, now: Time) -> bool {
+        let begun = self.steps[step as usize].begun.unwrap_or(now);
+        self.yields_to_repairs
+            && self.planned(step).resource.moved_volume().is_some()
+            && error.retry_after.is_some()
+            && now.since(begun) >= WAIT_BESIDE_REPAIRS
     }
 
     /// Whether a step reads the cluster and asks the guard for copies before its call. Nothing has to be known
@@ -167,7 +177,7 @@ impl Executor {
         let bytes = view.data.bytes_to_copy;
         let reason = match bytes {
             0 => why,
-            bytes => format!("{why}; {} left to copy", rounded(bytes)),
+            bytes => format!("{why}; {} left to copy", bytes_text(bytes)),
         };
         let (machine, data_guard) = (self.planned(step).resource.machine(), DataGuard::of(view));
         let mut replicas = data_guard
@@ -188,14 +198,5 @@ impl Executor {
         }
         let span = Span(waited.0 / 4).clamp(Span::from_secs(2), SLOWEST_POLL);
         self.wait(step, request, span, context);
-    }
-}
-
-/// `512 MiB`, `1.5 GiB`.
-fn rounded(bytes: u64) -> String {
-    match bytes >> 30 {
-        0 => format!("{} MiB", bytes.div_ceil(1 << 20)),
-        whole @ 1..100 => format!("{whole}.{} GiB", ((bytes % (1 << 30)) * 10) >> 30),
-        whole => format!("{whole} GiB"),
     }
 }

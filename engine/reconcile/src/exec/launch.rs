@@ -145,6 +145,11 @@ impl Executor {
         } else if target.is_kubelet_certificate() || target.ca_rotation_step().is_some() {
             let own = context.journal.peers.get(&target.machine());
             own.cloned().into_iter().collect()
+        } else if let Some(planned) = self.plan.volume_move(&target) {
+            let candidates = planned.candidates.iter();
+            candidates
+                .filter_map(|it| context.journal.peers.get(it).cloned())
+                .collect()
         } else {
             PeerTable::default()
         };

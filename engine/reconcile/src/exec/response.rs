@@ -169,6 +169,9 @@ impl Executor {
         };
         let settle = self.adapter_of(step).limit.settle;
         match error.class {
+            ErrorClass::Busy if self.copy_yields(step, &error, context.now) => {
+                self.postpone(step, context)
+            }
             // A transfer may take any time, as long as it makes progress.
             ErrorClass::Busy if error.made_progress => {
                 self.steps[step as usize].failures = 0;

@@ -30,6 +30,7 @@ mod successors;
 mod surplus_members;
 mod taints;
 mod upgrade;
+mod volume_moves;
 mod writers;
 
 pub(crate) use upgrade::{same_version, upgrade_refusal};
@@ -53,6 +54,7 @@ use quorate_model::resource::{Resource, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use taints::TaintPlan;
+use volume_moves::MovePlan;
 
 /// Makes the plan from the observed state to the desired one.
 #[must_use]
@@ -64,8 +66,8 @@ pub fn plan(desired: &Desired, observed: &Observation) -> Plan {
     // again only after its member is removed.
     build.networks();
     build.remove_dead_members();
-    build.find_needed_members();
-    build.find_needed_replicas();
+    build.find_needed_machines();
+    build.resume_volume_moves();
     build.free_volumes();
     build.machines();
     build.storage_nodes();
@@ -132,6 +134,7 @@ struct PlanBuilder<'a> {
     /// Firewalls and peers that keep ports open until the end of the plan.
     ports_in_use: BTreeMap<ResourceId, PortsInUse>,
     data: DataPlan<'a>,
+    moves: MovePlan,
     turns: WorkerTurns,
     taints: TaintPlan,
     draft: PlanDraft,
@@ -151,6 +154,7 @@ impl<'a> PlanBuilder<'a> {
             observed,
             conditions: conditions(desired, observed, &index, data_guard.as_ref()),
             data: DataPlan::new(data_guard),
+            moves: MovePlan::default(),
             turns: WorkerTurns::default(),
             taints: TaintPlan::default(),
             successors: BTreeMap::new(),
@@ -180,10 +184,24 @@ impl<'a> PlanBuilder<'a> {
         }
     }
 
+    /// Finds the old machines that have to stay. Their successors are not created, which can keep further ones.
+    fn find_needed_machines(&mut self) {
+        loop {
+            self.find_needed_members();
+            self.find_needed_replicas();
+            if !self.block_unusable_successors() {
+                return;
+            }
+            self.turns = WorkerTurns::default();
+            self.count_workers();
+        }
+    }
+
     fn finish(self) -> Plan {
         let members = self.cluster().map_or(&[][..], |view| &view.members);
         let before = (!members.is_empty()).then(|| FailureTolerance::of(members));
         let mut plan = self.draft.finish(before);
+        plan.volume_moves = self.moves.moves;
         plan.kept = addons::left_in_cluster(self.desired, self.observed);
         plan.lost_volumes = lost_volumes(self.observed);
         plan.warnings = super::warnings::of(&plan, self.desired, self.observed);

@@ -26,6 +26,10 @@ pub(super) fn predict(
         .collect();
     let mut data_guard = before.clone();
     for step in &mut plan.steps {
+        if step.moves_volumes() {
+            data_guard.note_move(step.resource.clone());
+            continue;
+        }
         let machine = step.resource.machine();
         if let Some(ended) = step.until.and_then(WaitCondition::ends) {
             data_guard.disrupt(&machine, ended);

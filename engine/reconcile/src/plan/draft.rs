@@ -206,6 +206,11 @@ impl PlanDraft {
         }
     }
 
+    /// Sets how long a step usually takes.
+    pub(super) fn expect(&mut self, step: StepRef, expected: Span) {
+        self.graph[step].expected = expected;
+    }
+
     /// Lets a step that reads the cluster wait for the storage.
     pub(super) fn wait_for_data(&mut self, step: StepRef, until: WaitCondition, expected: Span) {
         let step = &mut self.graph[step];

@@ -1,4 +1,4 @@
-//! Local volumes whose machines no longer exist. Their pods cannot start until somebody deletes the claims.
+//! Local volumes whose machines no longer exist. Their pods cannot start until somebody restores or deletes the claims.
 
 use super::BlockedResource;
 use quorate_model::call::{ClusterView, VolumeSystem};
@@ -32,19 +32,36 @@ pub fn lost_volumes(observed: &Observation) -> Vec<BlockedResource> {
         }
     }
     let describe = |((machine, is_gone), claims): ((&ResourceId, bool), BTreeSet<&str>)| {
+        let remedy = remedy(&claims, &cluster.data.backups.scheduled);
         let claims = Vec::from_iter(claims).join(", ");
         let reason = match is_gone {
-            true => format!("the machine is gone, with the data of {claims}; {REMEDY}"),
+            true => format!("the machine is gone, with the data of {claims}; {remedy}"),
             // A Node can also be registered again by a machine that still has its disk.
             false => format!(
                 "the node was recreated, and the pods of {claims} do not start; if `kubectl \
-                 describe pod` shows that the volume no longer exists, {REMEDY}"
+                 describe pod` shows that the volume no longer exists, {remedy}"
             ),
         };
         let resource = machine.clone();
         BlockedResource { resource, reason }
     };
     lost.into_iter().map(describe).collect()
+}
+
+fn remedy(claims: &BTreeSet<&str>, scheduled: &BTreeSet<String>) -> String {
+    let (backed_up, others): (Vec<&str>, Vec<&str>) =
+        claims.iter().partition(|it| scheduled.contains(**it));
+    if backed_up.is_empty() {
+        return REMEDY.to_owned();
+    }
+    let restore = format!(
+        "run `quorate volume restore MANIFEST {} --in-place` after `quorate apply`",
+        backed_up.join(" ")
+    );
+    if others.is_empty() {
+        return restore;
+    }
+    format!("{restore}; for the others, {REMEDY}")
 }
 
 /// A machine that is only unreachable or powered off still has its disks.

@@ -1,8 +1,8 @@
 //! What a person has to know of a plan before its steps: machines, data, and what cannot be undone.
 
 use super::{Plan, Reversibility, Step};
-use quorate_manifest::text::list_names;
-use quorate_model::call::Verb;
+use quorate_manifest::text::{bytes_text, list_names};
+use quorate_model::call::{Verb, VolumeGroupView};
 use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
 use quorate_model::resource::{Kind, ResourceId, ResourceSpec};
@@ -26,6 +26,9 @@ pub struct PlanOverview {
     /// Machines whose replicas of databases are replaced by new ones elsewhere.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub retired: BTreeSet<String>,
+    /// A sentence for each group of local volumes that moves.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub moved: Vec<String>,
     /// Claims that lose their data.
     pub lost: BTreeSet<String>,
     /// Claims that take no writes for a while.
@@ -83,7 +86,14 @@ impl PlanOverview {
                 steps(Verb::Delete, Kind::Machine).map(|it| (&it.resource, old_type(it))),
             ),
             reset: machines(Verb::Delete, Kind::Host).collect(),
-            evacuated: machines(Verb::Evacuate, Kind::StorageNode).collect(),
+            evacuated: steps(Verb::Evacuate, Kind::StorageNode)
+                .filter(|it| !it.moves_volumes())
+                .map(|it| it.resource.machine().to_string())
+                .collect(),
+            moved: (plan.steps.iter().filter(|it| it.moves_volumes()))
+                .filter_map(|it| plan.volume_move(&it.resource))
+                .map(|it| describe_move(&it.group))
+                .collect(),
             tainted: tainted
                 .map(|it| it.resource.machine().to_string())
                 .collect(),
@@ -113,7 +123,7 @@ impl PlanOverview {
             &self.evacuated,
             &self.retired,
         ];
-        let has_data = data.iter().any(|names| !names.is_empty());
+        let has_data = !self.moved.is_empty() || data.iter().any(|names| !names.is_empty());
         let irreversible = format!(
             "{} cannot be undone: ",
             counted(self.irreversible.len(), "step")
@@ -152,8 +162,28 @@ impl PlanOverview {
                 .then(|| "No step is irreversible.".to_owned()),
         ];
         let warnings = self.warnings.iter().map(|it| format!("Warning: {it}"));
-        warnings.chain(sentences.into_iter().flatten()).collect()
+        let sentences = warnings.chain(sentences.into_iter().flatten());
+        sentences.chain(self.moved.clone()).collect()
     }
+}
+
+fn describe_move(group: &VolumeGroupView) -> String {
+    let (bytes, pause) = (bytes_text(group.bytes()), group.expected_pause());
+    let (size, pause) = match group.usage {
+        Some(usage) => (
+            format!("{bytes} in {}", counted(usage.files as usize, "file")),
+            format!("about {pause}"),
+        ),
+        None => (
+            format!("usage unknown, capacity {bytes}"),
+            format!("{pause} or more"),
+        ),
+    };
+    format!(
+        "Moves {} from {} ({size}); its pods stop for {pause}.",
+        group.names(),
+        group.machine
+    )
 }
 
 impl MachineGroup {

@@ -4,7 +4,7 @@ use crate::data_guard::{DataTolerance, Disruption};
 use crate::quorum::{FailureTolerance, MemberChange};
 use quorate_manifest::manifest::VolumeConsent;
 use quorate_manifest::time::Span;
-use quorate_model::call::{AdapterId, BlockingBudget, Verb};
+use quorate_model::call::{AdapterId, BlockingBudget, Verb, VolumeGroupView};
 use quorate_model::random::{hash_name, mix};
 use quorate_model::resource::{AddonSpec, Kind, Resource, ResourceId, ResourceSpec};
 use serde::{Deserialize, Serialize};
@@ -43,9 +43,31 @@ pub struct Plan {
     /// The manifest's exceptions to the guard for copies.
     #[serde(default, skip_serializing_if = "VolumeConsent::is_empty")]
     pub consent: VolumeConsent,
+    /// The details of the steps that move local volumes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub volume_moves: Vec<PlannedMove>,
+}
+
+/// The move of a group of local volumes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlannedMove {
+    /// The resource of its step.
+    pub step: ResourceId,
+    /// The volumes.
+    pub group: VolumeGroupView,
+    /// The machines that may get them.
+    pub candidates: Vec<ResourceId>,
+    /// The machine that will probably get them.
+    pub expected_target: Option<ResourceId>,
 }
 
 impl Plan {
+    /// The volume move that the step with this resource makes, if any.
+    #[must_use]
+    pub fn volume_move(&self, step: &ResourceId) -> Option<&PlannedMove> {
+        self.volume_moves.iter().find(|it| it.step == *step)
+    }
+
     /// Whether a step removes a voter of etcd that was not healthy when the plan was made.
     pub(crate) fn removes_unhealthy_voter(&self, step: usize) -> bool {
         let earlier = self.steps[..step].iter().rev().find_map(|it| it.tolerance);
@@ -136,6 +158,12 @@ impl Step {
     #[must_use]
     pub fn removes_machine(&self) -> bool {
         self.verb == Verb::Delete && matches!(self.kind, Kind::Machine | Kind::Host)
+    }
+
+    /// Whether a group of local volumes has left its machine after it.
+    #[must_use]
+    pub fn moves_volumes(&self) -> bool {
+        self.verb == Verb::Evacuate && self.resource.moved_volume().is_some()
     }
 
     /// Whether a node that was drained takes pods again after it: an upgrade or a reboot.

@@ -113,7 +113,9 @@ pub(super) fn why_data_stay(cluster: &Cluster) -> Option<String> {
     let stateful = cluster.workloads.iter().filter(|it| it.is_stateful());
     let bound = stateful.filter(|it| !can_move_replicas(it));
     let names = some_names(bound.map(|it| &it.name));
-    Some(format!("the local volumes of {names} cannot move"))
+    Some(format!(
+        "the suite does not move the local volumes of {names}"
+    ))
 }
 
 /// How long an upgrade may wait for the copies on drained nodes to catch up, in whole tens of minutes.

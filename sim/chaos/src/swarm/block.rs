@@ -5,7 +5,7 @@
 
 use super::{
     CHANGING_WORLDS, DATABASE_WORLDS, MOMENT_WORLDS, OPERATOR_WORLDS, PROCEDURE_WORLDS,
-    STORAGE_WORLDS, SwarmCorpus, SwarmSeed,
+    STORAGE_WORLDS, SwarmCorpus, SwarmSeed, VOLUME_WORLDS,
 };
 use quorate_model::random::Seed;
 use quorate_world::sometimes::Sometimes;
@@ -62,6 +62,7 @@ impl SwarmBlock {
             PROCEDURE_WORLDS,
             DATABASE_WORLDS,
             OPERATOR_WORLDS,
+            VOLUME_WORLDS,
         ];
         let own = self.number + 1 + kinds[(self.number / 2) as usize % kinds.len()];
         parent.map_or(own, |parent| parent.world)

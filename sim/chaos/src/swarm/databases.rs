@@ -2,6 +2,7 @@
 
 use super::SwarmWorld;
 use super::data_fit::fewest_workers;
+use super::local_volumes;
 use super::routines::{OLD, Routine};
 use super::storage::{self, MOVING, created_pools};
 use crate::run::can_be_simulated;
@@ -54,7 +55,8 @@ pub(super) fn routine(world: &SwarmWorld, rng: &mut SeededRng) -> Routine {
     let manifest = world.manifest();
     let pools = created_pools(manifest);
     let mut workloads = manifest.spec.workloads.iter();
-    let can_move = workloads.all(|it| !it.is_stateful() || can_move_replicas(it));
+    let can_move = workloads
+        .all(|it| !it.is_stateful() || can_move_replicas(it) || local_volumes::is_added(it));
     if pools.is_empty() || !can_move || rng.chance(0.25) {
         return storage::routine(world, rng);
     }

@@ -8,7 +8,7 @@ use super::routines::routine;
 use super::storage::MOVING;
 use super::{
     SwarmWorld, aims_at_procedures, aims_at_storage, databases, has_moments, has_operator,
-    is_changing, moments, moves_databases, partial_failures, procedures, storage,
+    is_changing, moments, moves_local_data, partial_failures, procedures, storage,
 };
 use crate::run::validate;
 use crate::scenario::{Scenario, ScenarioChange};
@@ -159,7 +159,7 @@ impl SwarmPlan {
 
     fn draw_storage(world: &SwarmWorld, mut rng: SeededRng) -> Self {
         let lasts = MOVING + Span::from_secs(60 * (1 + rng.below(10)));
-        let routine = match moves_databases(world.number) {
+        let routine = match moves_local_data(world.number) {
             true => databases::routine(world, &mut rng),
             false => storage::routine(world, &mut rng),
         };

@@ -1,6 +1,7 @@
 //! No repair or change of workers loses a volume, whatever keeps it.
 
 mod databases;
+mod local_volumes;
 
 use crate::passing::passing_runs;
 use quorate_chaos::outcome::RunOutcome;

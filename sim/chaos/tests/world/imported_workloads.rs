@@ -101,8 +101,7 @@ fn workload_without_its_majority_serves_no_request() {
 
 #[test]
 fn suite_says_that_it_does_not_move_local_volumes() {
-    let sentence =
-        "replacing all worker nodes is not simulated, because the local volumes of db cannot move";
+    let sentence = "replacing all worker nodes is not simulated, because the suite does not move the local volumes of db";
     let with_data = left_out(&cluster("count: 2", "{ name: db, data: { size: 1Gi } }"));
     assert_eq!(with_data[0], sentence);
     assert!(with_data[1].starts_with("leaving a provider is not simulated"));

@@ -137,7 +137,10 @@ impl super::OtherPrice {
     pub fn used(&self) -> UsedRow {
         let item = match self.item {
             BilledItem::Disk => Self::disk_item(self.disk_type.as_deref()),
-            BilledItem::Address | BilledItem::Zone => word(&self.item),
+            BilledItem::Address
+            | BilledItem::Zone
+            | BilledItem::Bucket
+            | BilledItem::BucketMinimum => word(&self.item),
         };
         UsedRow {
             table: DataTable::Prices,

@@ -82,8 +82,10 @@ fn other(cells: &mut RowReader<'_>) -> OtherPrice {
         BilledItem::Disk if disk_type.is_some() => {
             cells.per(&[("GB-month", 1.0), ("GiB-month", 1.0 / GIB), ("month", 1.0)])
         }
-        BilledItem::Address | BilledItem::Zone => cells.per(&OF_TIME),
-        BilledItem::Disk => cells.per(&[("GB-month", 1.0), ("GiB-month", 1.0 / GIB)]),
+        BilledItem::Address | BilledItem::Zone | BilledItem::BucketMinimum => cells.per(&OF_TIME),
+        BilledItem::Disk | BilledItem::Bucket => {
+            cells.per(&[("GB-month", 1.0), ("GiB-month", 1.0 / GIB)])
+        }
     };
     OtherPrice {
         provider: cells.word("provider", quorate_manifest::manifest::ProviderKind::Static),

@@ -1,8 +1,11 @@
 //! The price of copying data out of a cloud.
 
+use super::bill::flat_rate;
 use super::tariff::{tier_steps, tiers};
-use crate::data::{EgressDestination, PlanningData};
-use quorate_manifest::manifest::ProviderKind;
+use super::zone::ProviderZone;
+use crate::data::{EgressDestination, PlanningData, UsedRow};
+use quorate_manifest::manifest::{Manifest, ProviderKind};
+use quorate_model::topology::Node;
 
 /// Returns the price of sending data from a region over the internet, if every tier has a price.
 pub(crate) fn copy_price(
@@ -18,4 +21,38 @@ pub(crate) fn copy_price(
     let steps = tier_steps(&tiers, gb).into_iter();
     let amount: Option<f64> = steps.map(|step| Some(step.gb * step.per_gb?)).sum();
     Some(data.exchange(amount?, tiers.first()?.currency, data.terms.currency))
+}
+
+/// The price of one more GB from a node to another one, or else to the internet, with its row. It is that of the most
+/// expensive tier, because other traffic may have used up a free allowance. None if it is unknown.
+pub(crate) fn egress_rate(
+    manifest: &Manifest,
+    data: &PlanningData,
+    from: &Node,
+    to: Option<&Node>,
+) -> Option<(f64, Option<UsedRow>)> {
+    let kind = from.provider_kind;
+    let way = match to {
+        Some(to) if data.terms.waives_egress(kind, to.provider_kind) => None,
+        Some(to) => ProviderZone::of(from).way_to(&ProviderZone::of(to)),
+        None => Some(EgressDestination::Internet),
+    };
+    let Some(way) = way else {
+        return Some((0.0, None));
+    };
+    let tiers = tiers(
+        data,
+        (kind, &from.region),
+        (way, to.map(|it| it.region.as_str())),
+    );
+    let priced = tiers.iter().filter_map(|tier| Some((tier.per_gb?, tier)));
+    // A free allowance says nothing about the price beyond it.
+    let priced = priced.filter(|(rate, tier)| *rate > 0.0 || tier.tier_to_gb.is_none());
+    match priced.max_by(|a, b| a.0.total_cmp(&b.0)) {
+        Some((rate, tier)) => Some((
+            data.exchange(rate, tier.currency, data.terms.currency),
+            Some(tier.used()),
+        )),
+        None => flat_rate(manifest, &from.provider, kind).map(|_| (0.0, None)),
+    }
 }

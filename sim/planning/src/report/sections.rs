@@ -24,6 +24,7 @@ impl PlanningReport {
             self.distance.section(),
             self.price.section(&self.data),
         ]);
+        sections.extend(self.volume_backups.iter().map(|it| it.section(&self.data)));
         sections.extend(self.advice.iter().map(Advice::section));
         sections.push(self.assumptions());
         sections

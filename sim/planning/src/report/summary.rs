@@ -57,7 +57,7 @@ impl PlanningReport {
         let mut blocks: Vec<PageBlock> = missed.collect();
         for section in self.sections() {
             let lead = match &*section.id {
-                "overview" | "distance" => None,
+                "overview" | "distance" | "backups" => None,
                 "simulated" => Some(section.lead.clone()),
                 "advice" => Some(format!(
                     "{} Use --section advice for details.",
@@ -108,6 +108,7 @@ impl PlanningReport {
                 ),
             ),
         ]);
+        rows.extend(self.volume_backups.iter().map(|it| ("Backups", it.lead())));
         let rows = rows
             .into_iter()
             .map(|(topic, text)| [topic.to_owned(), text]);

@@ -33,4 +33,6 @@ mod suite_runs;
 mod suite_verdicts;
 mod tables;
 mod three_ways;
+mod volume_backups;
+mod volume_moves;
 mod worked_prices;

@@ -100,6 +100,7 @@ impl SimKube {
     pub fn restore_volume<G: KubeEnv>(&mut self, g: &mut G, workload: WorkloadId, slot: u32) {
         let volume = &mut self.workload_mut(workload).volumes[slot as usize];
         volume.is_restored |= volume.node.is_some();
+        volume.is_fenced = false;
         self.unbind_volume(g, workload, slot);
     }
 
@@ -153,6 +154,25 @@ impl SimKube {
             self.queue_follow_ups(g);
         }
         false
+    }
+
+    /// Deletes a claim and its pod, and binds the next claim to a volume on this machine. Returns false until the pod is
+    /// gone.
+    pub fn bind_claim_again<G: KubeEnv>(
+        &mut self,
+        g: &mut G,
+        workload: WorkloadId,
+        slot: u32,
+        machine: EndpointId,
+    ) -> bool {
+        let is_deleted = self.delete_claim(g, workload, slot);
+        if is_deleted {
+            let node = self
+                .node(machine)
+                .map(|it| self.scheduler.node(it.id).name.clone());
+            self.workload_mut(workload).volumes[slot as usize].node = node;
+        }
+        is_deleted
     }
 
     /// The machines that could take a pod with a new volume, if the one with this volume were gone and the node of
@@ -223,6 +243,9 @@ impl SimKube {
         let volumes = &self.workloads[usize::from(workload.0)].volumes;
         let own = &volumes[slot as usize];
         let is_named = |name: &String| Requirement::equals("metadata.name", name);
+        if own.is_fenced {
+            return vec![is_named(&"no node".to_owned())];
+        }
         if own.node.is_some() || !own.is_restored {
             return own.node.iter().map(is_named).collect();
         }

@@ -21,6 +21,8 @@ pub(super) struct ClaimedVolume {
     pub(super) node: Option<String>,
     /// It is a local volume that a person has restored from a backup, and no new pod has used yet.
     pub(super) is_restored: bool,
+    /// It is a local volume whose node affinity matches no node, so that no pod starts with it.
+    pub(super) is_fenced: bool,
     /// Counts attachments and new leaders of the controller: timers of earlier ones are void.
     epoch: u32,
     /// Its node does not answer, and another pod waits for the volume.
@@ -60,7 +62,7 @@ impl SimKube {
         let machine = pod.node.expect("a pod starts on a node");
         let volume = self.volume_mut(workload, slot);
         match volume.attached {
-            _ if volume.is_blocked => None,
+            _ if volume.is_blocked || volume.is_fenced => None,
             _ if volume.node.is_some() => Some(Span::ZERO),
             Some(at) if at == machine => Some(Span::ZERO),
             Some(_) => None,

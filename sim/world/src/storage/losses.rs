@@ -165,6 +165,8 @@ impl SimStorage {
             }
         }
         lost.retain(|id| self.volumes.remove(id).is_some());
+        self.moves.retain(|id, _| !lost.contains(id));
+        self.previous_copies.retain(|(id, _)| !lost.contains(id));
         lost
     }
 }

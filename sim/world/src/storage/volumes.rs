@@ -155,7 +155,8 @@ impl SimStorage {
     }
 
     /// The claim of a local volume is deleted, and its data with it. The next pod gets an empty one.
-    pub fn delete_local(&mut self, id: VolumeId) {
+    #[cfg(test)]
+    pub(super) fn delete_local(&mut self, id: VolumeId) {
         self.volumes.remove(&id);
     }
 }

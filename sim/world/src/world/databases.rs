@@ -35,6 +35,8 @@ pub(super) struct WorldDatabase {
     pub(super) retiring: BTreeSet<u32>,
     /// Those that it has given up, each with the machine that had it.
     pub(super) retired: BTreeSet<(EndpointId, u32)>,
+    /// Those that were up to date and whose successors have never been, with the time of their removal.
+    pub(super) unreplaced: BTreeMap<(EndpointId, u32), Time>,
     /// The pod of the primary when it last ran, with its machine.
     primary_pod: Option<(EndpointId, PodId)>,
     /// The date on which failover agents last moved the primary.
@@ -52,7 +54,7 @@ impl WorldDatabase {
         self.model.serves()
     }
 
-    fn replica_name(&self, slot: u32) -> String {
+    pub(super) fn replica_name(&self, slot: u32) -> String {
         format!("{}-{slot}", self.name)
     }
 
@@ -77,6 +79,11 @@ impl WorldDatabase {
 
         let now = shared.now();
         let failover = self.model.observe(now, &connected, wanted, transfer);
+        self.unreplaced.retain(|(_, slot), _| {
+            let whole = (0..count).filter(|at| self.model.is_whole(*at));
+            let is_replaced = self.model.is_whole(*slot as usize) || whole.count() >= wanted;
+            self.retiring.contains(slot) || !is_replaced
+        });
         let primary = self.model.primary();
         let primary = primary.and_then(|primary| copies.get(&(primary as u32)));
         if let Some(pod) = primary {
@@ -185,6 +192,7 @@ impl WorldDatabases {
             model: SimDatabase::new(settings),
             retiring: BTreeSet::new(),
             retired: BTreeSet::new(),
+            unreplaced: BTreeMap::new(),
             primary_pod: None,
             handed_over: None,
         };

@@ -14,8 +14,10 @@ mod operator;
 mod orchestrator;
 mod questions;
 mod replicas;
+mod retained_replicas;
 mod setup;
 mod storage;
+mod volume_moves;
 mod with_env;
 mod workloads;
 

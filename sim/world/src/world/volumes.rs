@@ -11,6 +11,7 @@ impl WorldView<'_> {
     pub(super) fn data_view(&self) -> DataView {
         let mut view = self.storage.view(&self.storage_env());
         view.databases = self.database_views();
+        self.add_volume_groups(&mut view);
         if self.manifest.spec.moves_volumes_with_proof() {
             for node in self.kube.views() {
                 let Some(machine) = self.shared.machine(node.machine) else {

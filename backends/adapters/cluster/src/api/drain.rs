@@ -18,7 +18,7 @@ use quorate_model::resource::ResourceId;
 use quorate_model::scheduling::drained_for;
 use quorate_node::node_name;
 use quorate_placement::Taint;
-use serde_json::json;
+use serde_json::{Value, json};
 use std::time::Duration;
 
 /// The limit for one request.
@@ -112,24 +112,41 @@ pub(super) async fn eviction(client: &Client) -> Result<String, ApiError> {
     ))
 }
 
-pub(super) async fn evict(
+pub(crate) async fn evict(
     client: &Client,
     pod: &Pod,
     version: &str,
     silent: bool,
 ) -> Result<(), ApiError> {
+    let options = if silent {
+        json!({"gracePeriodSeconds": 1})
+    } else {
+        json!({})
+    };
+    request_eviction(client, pod, version, options).await
+}
+
+/// Asks whether a pod could be evicted now, without evicting it.
+pub(crate) async fn try_eviction(client: &Client, pod: &Pod) -> Result<(), ApiError> {
+    request_eviction(client, pod, "policy/v1", json!({"dryRun": ["All"]})).await
+}
+
+async fn request_eviction(
+    client: &Client,
+    pod: &Pod,
+    version: &str,
+    mut options: Value,
+) -> Result<(), ApiError> {
     let meta = &pod.metadata;
     let name = meta.name.as_deref().unwrap_or_default();
     let namespace = meta.namespace.as_deref().unwrap_or_default();
-    let mut body = json!({
+    // Only this pod, not a new one with the same name.
+    options["preconditions"] = json!({"uid": meta.uid});
+    let body = json!({
         "apiVersion": version, "kind": "Eviction",
         "metadata": {"name": name, "namespace": namespace},
-        // Only this pod, not a new one with the same name.
-        "deleteOptions": {"preconditions": {"uid": meta.uid}},
+        "deleteOptions": options,
     });
-    if silent {
-        body["deleteOptions"]["gracePeriodSeconds"] = json!(1);
-    }
     let body = serde_json::to_vec(&body).expect("plain data");
     let pods = Request::new(format!("/api/v1/namespaces/{namespace}/pods"));
     let request = pods

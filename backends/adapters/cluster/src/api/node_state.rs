@@ -40,3 +40,13 @@ pub(super) fn is_drained(node: &Node) -> bool {
     let annotations = node.metadata.annotations.as_ref();
     annotations.is_some_and(|all| all.contains_key(DRAINED))
 }
+
+pub(crate) fn internal_addresses(node: &Node) -> impl Iterator<Item = std::net::Ipv4Addr> {
+    let addresses = node
+        .status
+        .iter()
+        .flat_map(|status| status.addresses.iter().flatten());
+    addresses
+        .filter(|address| address.type_ == "InternalIP")
+        .filter_map(|address| address.address.parse().ok())
+}

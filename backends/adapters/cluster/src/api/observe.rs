@@ -3,7 +3,9 @@
 use super::budgets::{BudgetIndex, ListedBudget, blocking_budgets, budgets};
 use super::error::with_timeout;
 use super::identity::missing_identity;
-use super::node_state::{is_control_plane, is_drained, node_ready, unschedulable};
+use super::node_state::{
+    internal_addresses, is_control_plane, is_drained, node_ready, unschedulable,
+};
 use super::pages::{PAGE_TIMEOUT, Pages};
 use super::pod_state::{has_ended, is_evictable, is_unschedulable, milli, pod_requests};
 use super::pods::{pods_view, related_objects};
@@ -101,7 +103,12 @@ impl<R: JobRunner> ClusterAccess<R> {
         );
         let nodes = nodes?;
         let view = view(self.cluster(), &nodes, &pods, &budgets?);
-        let data = data?.map(|responses| self.data_view(&responses, &nodes, &pods, addresses));
+        let data = match data? {
+            Some(responses) => {
+                Box::pin(self.measured_data_view(&responses, &nodes, &pods, addresses)).await
+            }
+            None => DataView::default(),
+        };
         // Repairs go on without the autoscaler.
         let placed = related.and_then(|objects| {
             let placed = pods_view(self.cluster(), &nodes, &pods, objects);
@@ -116,7 +123,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             addons,
             unenforced_policies: unenforced(self.cluster(), &view.nodes, &pods, policies),
             storage: mark?.as_ref().map(marked_fingerprint),
-            data: data.unwrap_or_default(),
+            data,
             dns: dns?.map(|on_each_node| ClusterDns {
                 machines: dns_machines(self.cluster(), &pods).into(),
                 on_each_node,
@@ -183,16 +190,6 @@ fn kubelet_version(node: &Node) -> String {
 fn is_version(text: &str) -> bool {
     let fits = |byte: u8| byte.is_ascii_alphanumeric() || b".-+_~".contains(&byte);
     text.len() <= 64 && text.bytes().all(fits)
-}
-
-fn internal_addresses(node: &Node) -> impl Iterator<Item = Ipv4Addr> {
-    let addresses = node
-        .status
-        .iter()
-        .flat_map(|status| status.addresses.iter().flatten());
-    addresses
-        .filter(|address| address.type_ == "InternalIP")
-        .filter_map(|address| address.address.parse().ok())
 }
 
 /// The requests of a node's pods in thousandths of its capacity; the larger one of CPU and memory.

@@ -3,10 +3,14 @@
 //! What is not understood here is no replica. Its volumes remain plain local volumes, which block their machine.
 
 mod cnpg;
+mod disk_space;
 mod marks;
+pub(super) mod pods;
+mod retained;
 mod retirement;
+mod rollback;
 mod stateful_set;
-mod successor;
+pub(super) mod successor;
 mod switchover;
 mod view;
 
@@ -44,6 +48,7 @@ struct Description {
     primary: Option<String>,
     /// The role of the primary is passing from one replica to another.
     is_switching: bool,
+    lacks_readiness_probe: bool,
     /// The claims that a new replica gets.
     templates: Vec<successor::ClaimTemplate>,
 }

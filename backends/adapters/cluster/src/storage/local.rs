@@ -85,7 +85,7 @@ fn is_path(volume: &PersistentVolume) -> bool {
     spec.is_some_and(|spec| spec.local.is_some() || spec.host_path.is_some())
 }
 
-fn terms(volume: &PersistentVolume) -> &[NodeSelectorTerm] {
+pub(super) fn terms(volume: &PersistentVolume) -> &[NodeSelectorTerm] {
     let affinity = volume
         .spec
         .as_ref()
@@ -140,7 +140,7 @@ fn named_nodes<'a>(terms: &'a [NodeSelectorTerm], places: &Places) -> BTreeSet<&
     names
 }
 
-fn rules(term: &NodeSelectorTerm) -> impl Iterator<Item = &NodeSelectorRequirement> {
+pub(super) fn rules(term: &NodeSelectorTerm) -> impl Iterator<Item = &NodeSelectorRequirement> {
     let all = term.match_expressions.iter().chain(&term.match_fields);
     all.flatten()
 }

@@ -75,6 +75,15 @@ impl ApiRequests {
             .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("{name}: {error}")))
     }
 
+    /// The same, or None if it does not exist.
+    pub(super) async fn find<T: DeserializeOwned>(
+        &self,
+        collection: &str,
+        name: &str,
+    ) -> Result<Option<T>, ApiError> {
+        unless_missing(self.get(collection, name).await)
+    }
+
     /// Merges fields into an object, if it exists.
     pub(super) async fn merge(
         &self,

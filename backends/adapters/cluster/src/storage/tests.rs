@@ -1,3 +1,4 @@
+mod backups;
 mod ceph_objects;
 mod ceph_removal;
 mod ceph_upkeep;
@@ -6,6 +7,7 @@ mod local;
 mod longhorn_objects;
 mod longhorn_removal;
 mod longhorn_view;
+mod moves;
 mod writers;
 
 use super::*;
@@ -36,6 +38,10 @@ impl Lab {
 
     async fn with(manifest: Manifest) -> Self {
         let (api, access) = serve_api(manifest).await;
+        Self::with_nodes(api, access)
+    }
+
+    fn with_nodes(api: FakeApi, access: ClusterAccess<FakeRunner>) -> Self {
         let plane = json!({"node-role.kubernetes.io/control-plane": ""});
         api.node("shop-cp-1", "10.88.0.1", plane);
         for number in 1..=4 {
@@ -65,8 +71,16 @@ impl Lab {
     }
 
     async fn change(&self, verb: Verb, number: u32) -> CallResult {
-        let mut call = call(verb, &worker(number), &[control_plane(1)]);
-        (call.target, call.kind) = (worker(number).child("storage"), Kind::StorageNode);
+        let target = match verb {
+            Verb::SwitchOver | Verb::Retire => worker(number).replicas(),
+            _ => worker(number).child("storage"),
+        };
+        self.change_part(verb, target).await
+    }
+
+    async fn change_part(&self, verb: Verb, target: ResourceId) -> CallResult {
+        let mut call = call(verb, &target.machine(), &[control_plane(1)]);
+        (call.target, call.kind) = (target, Kind::StorageNode);
         self.access.change_storage_node(&call).await
     }
 

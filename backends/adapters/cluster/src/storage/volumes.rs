@@ -2,6 +2,7 @@
 
 use super::requests::ApiRequests;
 use k8s_openapi::api::core::v1::{CSIPersistentVolumeSource, PersistentVolume, Pod, Volume};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::ResourceExt as _;
 use quorate_model::call::ApiError;
 
@@ -27,9 +28,33 @@ pub(super) fn is_available(volume: &PersistentVolume) -> bool {
 
 /// Its claim, as `namespace/name`. A released volume has none: a claim of that name is another one.
 pub(super) fn claim(volume: &PersistentVolume) -> Option<String> {
+    reserved_for(volume).filter(|_| phase(volume) == "Bound")
+}
+
+/// The claim that its `claimRef` names.
+pub(super) fn reserved_for(volume: &PersistentVolume) -> Option<String> {
     let claim = volume.spec.as_ref()?.claim_ref.as_ref()?;
-    let (namespace, name) = (claim.namespace.as_ref()?, claim.name.as_ref()?);
-    (phase(volume) == "Bound").then(|| format!("{namespace}/{name}"))
+    Some(format!(
+        "{}/{}",
+        claim.namespace.as_ref()?,
+        claim.name.as_ref()?
+    ))
+}
+
+/// Whether it outlives its claim.
+pub(super) fn is_retained(volume: &PersistentVolume) -> bool {
+    let policy = volume
+        .spec
+        .as_ref()
+        .and_then(|it| it.persistent_volume_reclaim_policy.as_deref());
+    policy.is_none_or(|it| it == "Retain")
+}
+
+/// The path of a `local` or `hostPath` volume.
+pub(super) fn directory(volume: &PersistentVolume) -> Option<&str> {
+    let spec = volume.spec.as_ref()?;
+    let local = spec.local.as_ref().map(|it| it.path.as_str());
+    local.or_else(|| Some(&spec.host_path.as_ref()?.path))
 }
 
 /// What it has for its CSI driver, if the driver's name ends so.
@@ -54,4 +79,21 @@ pub(super) fn claims_of(pod: &Pod) -> Vec<String> {
         .flat_map(|it| it.volumes.iter().flatten())
         .filter_map(claim)
         .collect()
+}
+
+/// Those of them that outlive the pod, unlike the claims of ephemeral volumes.
+pub(super) fn lasting_claims_of(pod: &Pod) -> Vec<String> {
+    let namespace = pod.namespace().unwrap_or_default();
+    let volumes = pod.spec.iter().flat_map(|it| it.volumes.iter().flatten());
+    let claims = volumes.filter_map(|it| it.persistent_volume_claim.as_ref());
+    claims
+        .map(|it| format!("{namespace}/{}", it.claim_name))
+        .collect()
+}
+
+/// The object that would replace a pod, and give the new pod its claims.
+pub(super) fn controller(pod: &Pod) -> Option<&OwnerReference> {
+    pod.owner_references()
+        .iter()
+        .find(|it| it.controller == Some(true))
 }

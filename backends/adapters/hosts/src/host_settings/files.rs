@@ -1,11 +1,14 @@
 //! The files that host settings put on a machine, and where their content comes from.
 
+use crate::volume_backups::{BACKUP_HOME, backup_script, backup_settings, volumes_password};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use quorate_manifest::manifest::{Credentials, ImageRegistry, Manifest, NodePool};
+use quorate_manifest::manifest::{Credentials, ImageRegistry, Manifest, NodePool, Role};
 use quorate_manifest::opaque::Opaque;
 use quorate_manifest::text::to_utf8;
-use quorate_model::host_settings::{file_key, pool_registries, registry_key};
+use quorate_model::host_settings::{
+    VOLUME_BACKUPS, file_key, pool_backups, pool_registries, registry_key,
+};
 use std::io::Read as _;
 use std::path::PathBuf;
 use std::{env, fs, io};
@@ -18,19 +21,29 @@ const LOGINS: &str = "/var/lib/quorate/host-settings/logins";
 
 /// Why the content of a file is not available. No message contains any of that content.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum ContentError {
+pub enum ContentError {
+    /// A local file cannot be read.
     #[error("{0} cannot be read: {1}")]
     Unreadable(String, io::Error),
+    /// A local file is too large.
     #[error("{0} is larger than 1 MiB")]
     TooLarge(String),
+    /// An environment variable is missing.
     #[error("the environment variable {0} is not set")]
     Unset(String),
+    /// The manifest refers to a Secret.
     #[error("the Secret {0} is inside a Kubernetes cluster; use `env` or `file`")]
     InCluster(String),
+    /// A login is malformed.
     #[error("{0} does not have the form USERNAME:PASSWORD")]
     NoLogin(String),
+    /// The password of backups is too short, or has several lines.
+    #[error("{0} must be one line of at least 16 characters; `openssl rand -hex 32` prints one")]
+    WeakPassword(String),
+    /// A CA file has other content.
     #[error("{0} must contain certificates in PEM format, and no private key")]
     NoCertificates(String),
+    /// The content is still encrypted, or is only a pointer.
     #[error("{0} {1}")]
     Opaque(String, Opaque),
 }
@@ -40,6 +53,8 @@ enum ContentSource<'a> {
     Local(&'a str),
     Certificates(&'a str),
     Login(&'a Credentials),
+    EtcdPassword(&'a Credentials),
+    VolumesPassword(&'a Credentials),
 }
 
 /// A file on a machine.
@@ -68,7 +83,12 @@ impl ManagedFile<'_> {
                     None => Ok(bytes),
                 }
             }
-            ContentSource::Login(credentials) => read_login(credentials).map(String::into_bytes),
+            // containerd accepts base64, which TOML need not escape.
+            ContentSource::Login(source) => Ok(STANDARD.encode(read_login(source)?).into_bytes()),
+            ContentSource::EtcdPassword(source) => read_password(source).map(String::into_bytes),
+            ContentSource::VolumesPassword(source) => {
+                Ok(volumes_password(&read_password(source)?).into_bytes())
+            }
             ContentSource::Certificates(path) => {
                 let text = read_text(path)?;
                 if !text.contains("-----BEGIN CERTIFICATE-----") || text.contains("PRIVATE KEY") {
@@ -80,7 +100,7 @@ impl ManagedFile<'_> {
     }
 }
 
-/// The files of a pool, and those of its registries.
+/// The files of a pool, and those of its registries and backups.
 pub(super) fn managed_files<'a>(
     manifest: &'a Manifest,
     pool: &'a NodePool,
@@ -95,7 +115,37 @@ pub(super) fn managed_files<'a>(
         },
     });
     let registries = pool_registries(manifest, pool).iter();
-    own.chain(registries.flat_map(registry_files)).collect()
+    let files = own.chain(registries.flat_map(registry_files));
+    files.chain(backup_files(manifest, pool)).collect()
+}
+
+fn backup_files<'a>(manifest: &'a Manifest, pool: &NodePool) -> Vec<ManagedFile<'a>> {
+    let Some(backups) = pool_backups(manifest, pool) else {
+        return Vec::new();
+    };
+    let settings = backup_settings(backups, &manifest.metadata.name);
+    let mut sources = vec![
+        ("backup.sh", ContentSource::Text(backup_script())),
+        ("settings", ContentSource::Text(settings)),
+        ("credentials", ContentSource::Login(&backups.credentials)),
+        (
+            "volumes-password",
+            ContentSource::VolumesPassword(&backups.password),
+        ),
+    ];
+    if pool.roles.contains(&Role::ControlPlane) {
+        sources.push((
+            "etcd-password",
+            ContentSource::EtcdPassword(&backups.password),
+        ));
+    }
+    let files = sources.into_iter().map(|(name, source)| ManagedFile {
+        key: VOLUME_BACKUPS.to_owned(),
+        path: format!("{BACKUP_HOME}/{name}"),
+        mode: "0600",
+        source,
+    });
+    files.collect()
 }
 
 fn registry_files(registry: &ImageRegistry) -> Vec<ManagedFile<'_>> {
@@ -142,8 +192,8 @@ fn registry_files(registry: &ImageRegistry) -> Vec<ManagedFile<'_>> {
     files.collect()
 }
 
-/// A login in base64, which containerd accepts and TOML need not escape.
-fn read_login(credentials: &Credentials) -> Result<String, ContentError> {
+/// Returns the name of a secret, and its text.
+fn read_secret(credentials: &Credentials) -> Result<(&String, String), ContentError> {
     let (name, text) = match credentials {
         Credentials::Env(name) => {
             let text = env::var(name).map_err(|_| ContentError::Unset(name.clone()))?;
@@ -155,13 +205,37 @@ fn read_login(credentials: &Credentials) -> Result<String, ContentError> {
     if let Some(opaque) = Opaque::of(text.as_bytes()) {
         return Err(ContentError::Opaque(name.clone(), opaque));
     }
+    Ok((name, text))
+}
+
+/// Reads the password of volume backups.
+///
+/// # Errors
+/// If it cannot be read, or is not one line of at least 16 characters.
+pub fn read_password(source: &Credentials) -> Result<String, ContentError> {
+    let (name, text) = read_secret(source)?;
+    let password = text.trim();
+    // Bytes that are not UTF-8 were replaced, so restic would read another password from the same file.
+    let is_invalid = |it: char| it.is_control() || it == char::REPLACEMENT_CHARACTER;
+    if password.chars().count() < 16 || password.contains(is_invalid) {
+        return Err(ContentError::WeakPassword(name.clone()));
+    }
+    Ok(password.to_owned())
+}
+
+/// Reads `USERNAME:PASSWORD`, or an access key in that form.
+///
+/// # Errors
+/// If it cannot be read, or has another form.
+pub fn read_login(credentials: &Credentials) -> Result<String, ContentError> {
+    let (name, text) = read_secret(credentials)?;
     let (user, password) = text.trim().split_once(':').unwrap_or_default();
     // JSON and YAML have colons, too.
     let is_document = user.contains(['"', '\n']) || password.starts_with([' ', '\r', '\n']);
     if user.is_empty() || password.is_empty() || is_document {
         return Err(ContentError::NoLogin(name.clone()));
     }
-    Ok(STANDARD.encode(text.trim()))
+    Ok(text.trim().to_owned())
 }
 
 fn read_text(path: &str) -> Result<String, ContentError> {

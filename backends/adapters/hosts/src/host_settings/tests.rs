@@ -113,6 +113,28 @@ impl MachineDirectory {
 }
 
 #[test]
+fn workers_get_backups_without_the_password_of_etcd() {
+    let (machine, mut source) = (MachineDirectory::new(), of_pool(json!({})));
+    let password = machine.write("password", "short\n");
+    let key = machine.write("key", "id:secret");
+    let backups =
+        json!({"to": "s3://b/c", "credentials": {"file": key}, "password": {"file": password}});
+    let manifest = Arc::make_mut(&mut source.manifest);
+    manifest.spec.volume_backups = serde_json::from_value(backups).unwrap();
+    let problems = unreadable_sources(manifest, &manifest.spec.node_pools);
+    assert!(problems.first().unwrap().contains("at least 16 characters"));
+
+    machine.write("password", "a long enough password\n");
+    let files = managed_files(manifest, &manifest.spec.node_pools[0]);
+    let contents = files.iter().flat_map(|it| it.content().unwrap());
+    let contents = String::from_utf8(contents.collect()).unwrap();
+    assert!(contents.contains("repositories='s3:https://s3.amazonaws.com/b/c/shop'"));
+    assert!(!contents.contains("a long enough password"));
+    // Existing backups depend on this hash, which the guide derives with sha256sum.
+    assert!(contents.contains("b9eada9843d3e8ade94ea5f824f9eda73f9a8407d3c86ea2a9cccca6647ae86a"));
+}
+
+#[test]
 fn removed_entries_restore_what_the_machine_had() {
     let machine = MachineDirectory::new();
     let motd = machine.write("etc/motd", "original");

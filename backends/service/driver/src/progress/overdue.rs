@@ -43,6 +43,9 @@ impl PlanProgress {
     /// None for a step that waits on purpose.
     fn waits_for(&self, part: &TrackedStep) -> Option<String> {
         if let Some(reason) = &part.data_wait {
+            if part.step.resource.is_of_databases() {
+                return Some(format!("the database ({reason})"));
+            }
             return Some(format!("the storage system ({reason})"));
         }
         let step = &part.step;

@@ -30,9 +30,11 @@ fn add_stateful_set(api: &FakeApi) {
         edit(api, &format!("/api/v1/nodes/{node}"), room);
     }
     let claim = json!({"metadata": {"name": "data"}, "spec": {"storageClassName": "local"}});
+    let container = json!({"name": "c", "readinessProbe": {}, "volumeMounts": [{"name": "data", "mountPath": "/d"}]});
+    let template = json!({"spec": {"containers": [container]}});
     let set = json!({
         "metadata": {"name": "db", "namespace": "default", "uid": "owner"},
-        "spec": {"replicas": 3, "ordinals": {"start": 1}, "selector": {}, "template": {}, "volumeClaimTemplates": [claim]},
+        "spec": {"replicas": 3, "ordinals": {"start": 1}, "selector": {}, "template": template, "volumeClaimTemplates": [claim]},
         "status": {"replicas": 3, "updatedReplicas": 3},
     });
     api.put(SET, set);
@@ -71,7 +73,7 @@ fn add_replica(api: &FakeApi, number: u32) {
 }
 
 #[tokio::test]
-async fn advice_to_annotate_a_stateful_set_lets_its_replica_move() {
+async fn only_an_annotated_stateful_set_has_its_replica_replaced() {
     const NEEDED: &str = "quorate.dev/replicas-needed";
     let (api, adapter) = serve().await;
     add_stateful_set(&api);
@@ -97,7 +99,10 @@ async fn advice_to_annotate_a_stateful_set_lets_its_replica_move() {
     ];
     annotate(Value::Null);
     let advice = removal(&[Disruption::Destroy]).await.unwrap_err();
-    assert!(advice.contains(NEEDED), "{advice}");
+    assert!(
+        advice.contains("has to move first") && !advice.contains(NEEDED),
+        "{advice}"
+    );
     annotate(json!({NEEDED: "true"}));
     // An invalid number counts as all replicas, so the drain is blocked.
     let refusal = removal(&steps).await.unwrap_err();

@@ -1,6 +1,7 @@
 //! Why a recovery does not begin, or stops.
 
 use super::choice::BackupChoiceError;
+use super::restic::ResticError;
 use crate::restore::RestoreError;
 use quorate_backup::BackupError;
 use quorate_bucket::InvalidBucketUrl;
@@ -23,6 +24,19 @@ pub(super) enum RecoverError {
     File(PathBuf, #[source] io::Error),
     #[error("specify the backup bucket with `--from s3://BUCKET/PREFIX`")]
     NoBucket,
+    #[error(transparent)]
+    Restic(#[from] ResticError),
+    #[error(
+        "the manifest has no `spec.volumeBackups`: give the key of the etcd backups with `--identity FILE`"
+    )]
+    NoIdentity,
+    #[error(
+        "the cluster is running, but the pods of {} cannot start. Resolve the errors above, restore \
+         another backup with `quorate volume restore --in-place`, or delete these claims. Then run \
+         this command again",
+        .0.join(", ")
+    )]
+    Volumes(Vec<String>),
     #[error(
         "this cluster still exists in the state in {place}. If any control plane nodes remain, \
          run `{restore}`. Otherwise run `{destroy}`, which deletes the rest of the cluster, and \

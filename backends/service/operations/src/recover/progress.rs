@@ -1,6 +1,7 @@
 //! The file that lets an interrupted recovery continue.
 
 use quorate_backup::StoredBackup;
+use quorate_cluster::RecoveredClaims;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -15,9 +16,20 @@ pub(crate) struct RecoveryProgress {
     pub(super) uid: Option<u64>,
     /// Whether the first control plane has its data.
     pub(crate) restored: bool,
+    /// Whether the backup is one of `spec.volumeBackups`, which needs no age identity.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) from_volume_backups: bool,
+    /// The claims in the restored etcd, if the manifest has volume backups.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) claims: Option<RecoveredClaims>,
 }
 
 impl RecoveryProgress {
+    /// The claims that still have to be restored.
+    pub(crate) fn pending_claims(&self) -> &[String] {
+        self.claims.as_ref().map_or(&[], |it| &it.pending)
+    }
+
     pub(super) fn backup(&self) -> StoredBackup {
         StoredBackup {
             uid: self.uid,

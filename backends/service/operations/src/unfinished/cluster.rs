@@ -1,10 +1,10 @@
 //! The unfinished operations that an observation shows.
 
-use super::OperationKind::{Addon, CaRotation, CertificateRenewal};
+use super::OperationKind::{Addon, CaRotation, CertificateRenewal, VolumeMove};
 use super::{CommandLine, UnfinishedOperation};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::list_names;
-use quorate_model::call::CaRotationStage;
+use quorate_model::call::{CaRotationStage, MovePhase, VolumeGroupView};
 use quorate_model::observation::Observation;
 use std::collections::BTreeSet;
 
@@ -29,12 +29,35 @@ pub fn observed(
             let what = format!("the renewal of the certificates of {machine}");
             UnfinishedOperation::new(CertificateRenewal, what, command("apply"))
         });
-    rotation
+    let groups = seen
+        .cluster()
         .into_iter()
+        .flat_map(|it| &it.data.volume_groups);
+    groups
+        .filter_map(|group| volume_move(group, command))
+        .chain(rotation)
         .chain(renewals)
         .chain(addons(seen, manifest, command))
         .chain(foreign_releases(seen))
         .collect()
+}
+
+fn volume_move(group: &VolumeGroupView, command: CommandLine<'_>) -> Option<UnfinishedOperation> {
+    let moving = group.moving.as_ref()?;
+    let state = match moving.phase {
+        MovePhase::Copying => "the data is being copied",
+        MovePhase::Stopping | MovePhase::Syncing | MovePhase::Binding => {
+            "its pods cannot start until the move continues"
+        }
+        MovePhase::Starting => "the previous copy stays until its pods are Ready",
+    };
+    let what = format!(
+        "the move of {} from {} to {}; {state}",
+        group.names(),
+        group.machine,
+        moving.target
+    );
+    Some(UnfinishedOperation::new(VolumeMove, what, command("apply")))
 }
 
 /// No command finishes an add-on that has left the manifest. The plan lists it among what stays in the cluster.

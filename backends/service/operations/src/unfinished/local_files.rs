@@ -78,9 +78,15 @@ pub(super) fn recovery(
     let is_last =
         |runs: Vec<RunRecord>| runs.last().is_some_and(|it| it.command == RECOVER_COMMAND);
     let is_current = store.runs().map_or(true, is_last);
+    let lacks_volumes = progress.iter().any(|it| !it.pending_claims().is_empty());
+    let mut line = command("recover");
+    if !progress.iter().any(|it| it.from_volume_backups) {
+        line.push_str(" --identity FILE");
+    }
     let (state, blocks_changes) = match progress.map(|it| it.restored) {
         Ok(false) if is_current => ("etcd does not have the data of the backup yet", true),
         Ok(true) if !has_converged_since(store, &file) => ("the other nodes have to join", false),
+        Ok(true) if lacks_volumes => ("volumes have to be restored", false),
         Ok(_) => return None,
         Err(why) => {
             return Some(UnfinishedOperation {
@@ -90,7 +96,6 @@ pub(super) fn recovery(
         }
     };
     let what = format!("the recovery from a backup; {state}");
-    let line = format!("{} --identity FILE", command("recover"));
     Some(UnfinishedOperation {
         blocks_changes,
         ..UnfinishedOperation::new(Recovery, what, line)

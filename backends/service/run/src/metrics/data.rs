@@ -12,11 +12,18 @@ struct SlackLabels {
     before: &'static str,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct ClaimLabels {
+    claim: String,
+}
+
 /// What the last answer of the cluster said about its data.
 #[derive(Default)]
 pub(super) struct DataMetrics {
     /// Without series while there is no replicated volume: any number would be taken for a tolerance.
     slack: Family<SlackLabels, Gauge>,
+    unprotected: Family<ClaimLabels, Gauge>,
+    backup_failures: Gauge,
     local_volumes: Gauge,
     bytes_to_copy: Gauge,
     unread: Gauge,
@@ -29,7 +36,15 @@ impl DataMetrics {
         let help = "Machines that can fail `before` the least redundant replicated volume stops accepting \
                     writes (`unwritable`) or loses its data (`lost`)";
         registry.register("data_slack", help, metrics.slack.clone());
+        let help =
+            "1 for each PersistentVolumeClaim that has neither a replica nor a recent backup";
+        registry.register("claim_unprotected", help, metrics.unprotected.clone());
         for (name, help, gauge) in [
+            (
+                "volume_backup_failures",
+                "Claims and nodes whose last volume backup failed, plus 1 if the accompanying etcd backup failed or is old",
+                &metrics.backup_failures,
+            ),
             (
                 "local_volumes",
                 "Volumes that are bound to one node",
@@ -71,6 +86,16 @@ impl DataMetrics {
             }
         }
         let data = &view.data;
+        let backups = &data.backups;
+        self.unprotected.clear();
+        for claim in backups.unprotected.keys().cloned() {
+            self.unprotected
+                .get_or_create(&ClaimLabels { claim })
+                .set(1);
+        }
+        let lacks_etcd = backups.lacks_etcd && !backups.failures.contains_key("etcd");
+        self.backup_failures
+            .set(backups.failures.len() as i64 + i64::from(lacks_etcd));
         let local = data
             .volumes
             .iter()
@@ -89,7 +114,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn slack_has_series_only_while_it_is_known() {
+    fn series_exist_only_while_they_apply() {
         let mut registry = Registry::default();
         let metrics = DataMetrics::new(&mut registry);
         let shown = |view: &ClusterView| {
@@ -113,6 +138,11 @@ mod tests {
             "{text}"
         );
         assert!(text.contains("data_slack{before=\"lost\"} 2\n"), "{text}");
+        let gap = quorate_model::call::BackupGap::Outdated;
+        view.data.backups.unprotected = [("shop/db".to_owned(), gap)].into();
+        assert!(shown(&view).contains("claim_unprotected{claim=\"shop/db\"} 1\n"));
+        view.data.backups.unprotected.clear();
+        assert!(!shown(&view).contains("claim_unprotected{"));
         view.data.unread = Some("no answer".to_owned());
         let text = shown(&view);
         assert!(

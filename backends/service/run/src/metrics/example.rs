@@ -22,8 +22,9 @@ pub fn example_metrics() -> String {
     let copies = [1, 2].map(|at| json!({"machine": format!("shop/w/{at}"), "state": "good"}));
     let volume = json!({"system": "ceph", "name": "replicated", "claims": [], "bytes": 0,
         "wanted": 2, "needed": 1, "copies": copies});
+    let data = json!({"volumes": [volume], "backups": {"unprotected": {"shop/db": "missing"}}});
     metrics.cluster(&ClusterView {
-        data: serde_json::from_value(json!({"volumes": [volume]})).expect("the example is valid"),
+        data: serde_json::from_value(data).expect("the example is valid"),
         ..ClusterView::default()
     });
     let text = metrics.text();

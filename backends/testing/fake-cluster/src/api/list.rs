@@ -24,7 +24,7 @@ pub(super) fn list(store: &FakeObjects, path: &str, query: &str) -> Response {
         .strip_prefix("/apis/")
         .and_then(|it| it.split('/').next());
     let is_known = match group.filter(|group| group.contains('.')) {
-        Some(custom) => store.groups.contains(&custom),
+        Some(custom) => kind == "storageclasses" || store.groups.contains(&custom),
         None => BUILT_IN.contains(&kind),
     };
     if !is_known {

@@ -53,7 +53,8 @@ pub struct VolumeConsent {
     /// waiting for its replicas to move.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub may_lose: Vec<String>,
-    /// The data whose writes may be interrupted temporarily by a drain or a reboot.
+    /// The data whose writes may be interrupted temporarily by a drain or a reboot. The move of a local volume
+    /// needs an entry if it stops all pods of a workload.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub may_interrupt: Vec<String>,
 }

@@ -39,6 +39,7 @@ pub(crate) fn database(workers: &str) -> ClusterView {
             volumes: vec![format!("pv-{number}")],
             state,
             no_successor: None,
+            retained: None,
         });
     }
     view.data.databases.push(DatabaseView {
@@ -47,6 +48,8 @@ pub(crate) fn database(workers: &str) -> ClusterView {
         needed: 2,
         unsettled: None,
         primary: None,
+        lacks_readiness_probe: false,
+        pod_problem: None,
         replicas,
     });
     view
@@ -152,7 +155,7 @@ fn two_replicas_on_one_machine_go_one_at_a_time_and_the_primary_last() {
 }
 
 #[test]
-fn volume_that_is_no_replica_keeps_the_machine_and_says_how_to_declare_it() {
+fn volume_that_is_no_replica_keeps_the_machine_and_does_not_advise_the_annotation() {
     let mut view = database("RPCC");
     view.data.databases[0].replicas[0].volumes.clear();
     let refusal = DataGuard::of(&view).allow(&worker(1), Destroy, &VolumeConsent::default());
@@ -161,5 +164,5 @@ fn volume_that_is_no_replica_keeps_the_machine_and_says_how_to_declare_it() {
         text.starts_with("the node has the last replica of shop/db-1"),
         "{text}"
     );
-    assert!(text.contains("quorate.dev/replicas-needed"), "{text}");
+    assert!(!text.contains("quorate.dev/replicas-needed"), "{text}");
 }

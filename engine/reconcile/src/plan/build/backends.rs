@@ -242,10 +242,19 @@ impl PlanBuilder<'_> {
         old
     }
 
-    /// The workers whose successors are backends of this port. Adds the steps by which those join to `joins`.
+    /// The workers that stay for their data, and those whose successors are backends of this port.
+    /// Adds the steps by which those join to `joins`.
     fn old_workers(&self, forward: &ForwardedPort, joins: &mut Vec<StepRef>) -> OldBackends {
         let mut old = OldBackends::default();
+        let staying = self
+            .data
+            .kept_machines()
+            .filter(|it| self.may_serve(it, forward));
+        old.kept.extend(staying.filter_map(|it| self.backend(it)));
         for (machine, successor) in &self.successors {
+            if old.kept.iter().any(|it| it.machine == *machine) {
+                continue;
+            }
             let backends = &forward.backends;
             let is_backend = backends.binary_search_by(|it| it.machine.cmp(successor));
             let is_node = self.cluster().is_none() || self.index.works(machine);
@@ -261,6 +270,15 @@ impl PlanBuilder<'_> {
             }
         }
         old
+    }
+
+    /// Whether an old worker may be a backend of a port. If its pool has no desired node, the health check decides.
+    fn may_serve(&self, machine: &ResourceId, forward: &ForwardedPort) -> bool {
+        let is_in_pool = |other: &ResourceId| other.pool() == machine.pool();
+        let mut nodes = self.desired.topology.nodes.iter();
+        self.index.works(machine)
+            && (forward.backends.iter().any(|it| is_in_pool(&it.machine))
+                || !nodes.any(|it| is_in_pool(&it.id)))
     }
 
     /// Whether a port would lead to no backend that works, because its backends are new.

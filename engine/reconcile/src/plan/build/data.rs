@@ -40,6 +40,16 @@ impl<'a> DataPlan<'a> {
         self.kept.get(machine).map(String::as_str)
     }
 
+    /// The machines that stay for their data.
+    pub(super) fn kept_machines(&self) -> impl Iterator<Item = &ResourceId> {
+        self.kept.keys()
+    }
+
+    pub(super) fn has_local_volumes(&self, machine: &ResourceId) -> bool {
+        let mut volumes = self.copies.iter().flat_map(|it| it.volumes_on(machine));
+        volumes.any(|volume| volume.system == VolumeSystem::Local)
+    }
+
     fn is_storage_node(&self, machine: &ResourceId) -> bool {
         let copies = self.copies.as_ref();
         copies.is_some_and(|copies| copies.data().node(machine).is_some())
@@ -87,9 +97,12 @@ impl PlanBuilder<'_> {
                 continue;
             }
             let mut after = copies.clone();
-            let mut unmovable = None;
+            let mut unmovable = self.reason_not_to_move_volumes(&machine);
+            for group in self.groups_to_move(&machine) {
+                after.note_move(group.id());
+            }
             if copies.has_replicas_to_move(&machine, consent) {
-                unmovable = self.reason_not_to_move(&copies, &machine);
+                unmovable = unmovable.or_else(|| self.reason_not_to_move(&copies, &machine));
                 after.disrupt(&machine, Disruption::Retire);
             }
             let mut steps = evacuation.into_iter().chain([Disruption::Destroy]);

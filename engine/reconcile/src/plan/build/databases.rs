@@ -79,8 +79,8 @@ impl PlanBuilder<'_> {
             || replicas.any(|it| it.state == ReplicaState::Retiring)
     }
 
-    /// Replaces the replicas on a machine that leaves. Returns the first step of that, and the one that waits until
-    /// their successors have caught up.
+    /// Replaces the replicas on a machine that leaves. Returns the first step of that, and the one that releases
+    /// their volumes after their successors have caught up.
     pub(super) fn move_replicas(&mut self, machine: &ResourceId) -> Option<(StepRef, StepRef)> {
         let consent = &self.desired.topology.manifest.spec.volumes;
         let data_guard = self.data.copies.as_ref();
@@ -96,7 +96,45 @@ impl PlanBuilder<'_> {
         self.draft
             .wait_for_data(wait, WaitCondition::Replicated, takes);
         self.draft.after(wait, retire);
-        Some((first, wait))
+        let release = self.release_retained(machine);
+        self.draft.after(release, wait);
+        Some((first, release))
+    }
+
+    fn release_retained(&mut self, machine: &ResourceId) -> StepRef {
+        let target = (&machine.retained_volumes(), Kind::StorageNode, "");
+        let why = "the reclaim policy applies again once all replicas are up to date";
+        self.draft.step_without_spec(Verb::Update, target, why)
+    }
+
+    /// Gives the retained volumes on a desired machine back to their replicas, or releases them if no database needs
+    /// them. Returns whether it gives one back.
+    fn settle_retained(&mut self, data_guard: &DataGuard<'_>, machine: &ResourceId) -> bool {
+        let replicas = || data_guard.replicas_on(machine);
+        if replicas().all(|it| it.retained.is_none())
+            || replicas().any(|it| it.state == ReplicaState::Retiring)
+            || *self.condition(machine) != MachineCondition::Fine
+        {
+            return false;
+        }
+        let rollback = match data_guard.allow_rollback(machine) {
+            Some(Ok(())) => {
+                let why = "the new replica is not Ready, so its pod gets the old volume back";
+                Some(self.replica_step(Verb::Update, machine, why))
+            }
+            Some(Err(refusal)) => {
+                let why = format!("its replica cannot get the old volume back yet: {refusal}");
+                self.draft.block(&machine.replicas(), why);
+                return false;
+            }
+            None if data_guard.replication_left(machine).is_some() => return false,
+            None => None,
+        };
+        let release = self.release_retained(machine);
+        let first = rollback.unwrap_or(release);
+        self.draft.after(release, first);
+        self.take_turn(machine, Disruption::Retire, first, release);
+        rollback.is_some()
     }
 
     /// Gives up replicas after a switchover, if one is needed. Returns the first step and the last.
@@ -116,14 +154,20 @@ impl PlanBuilder<'_> {
         (first, retire)
     }
 
-    /// Finishes giving up replicas on machines that are desired again. Their claims may be deleted already.
+    /// Ends the removal of replicas from machines that are desired again. The deletion of a claim cannot be canceled, so
+    /// it is finished before a later plan rolls the removal back.
     pub(super) fn finish_retirements(&mut self) {
         let Some(data_guard) = self.data.copies.clone() else {
             return;
         };
         let consent = &self.desired.topology.manifest.spec.volumes;
         let topology = std::sync::Arc::clone(&self.desired.topology);
-        for machine in topology.nodes.iter().map(|node| &node.id) {
+        let machines = || topology.nodes.iter().map(|node| &node.id);
+        // A rollback removes the successor itself.
+        if machines().any(|machine| self.settle_retained(&data_guard, machine)) {
+            return;
+        }
+        for machine in machines() {
             let mut replicas = data_guard.replicas_on(machine);
             if !replicas.any(|it| it.state == ReplicaState::Retiring)
                 || *self.condition(machine) != MachineCondition::Fine
@@ -134,7 +178,7 @@ impl PlanBuilder<'_> {
             match refusal.filter(|refusal| !refusal.passes()) {
                 Some(refusal) => {
                     let why = format!("its database replica is partly removed: {refusal}");
-                    self.draft.block(&machine.child("replicas"), why);
+                    self.draft.block(&machine.replicas(), why);
                 }
                 None => {
                     let why = "an earlier plan started to remove its database replica";
@@ -182,7 +226,7 @@ impl PlanBuilder<'_> {
     }
 
     fn replica_step(&mut self, verb: Verb, machine: &ResourceId, why: &str) -> StepRef {
-        let target = (&machine.child("replicas"), Kind::StorageNode, "");
+        let target = (&machine.replicas(), Kind::StorageNode, "");
         self.draft.step_without_spec(verb, target, why)
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! A sysctl or a file can break a machine although it was applied without an error. So a plan changes those on one
 //! machine only, while all others are healthy. Registries affect only later image pulls, so one plan changes them
-//! everywhere, even during an outage.
+//! everywhere, even during an outage. The same is true for backups.
 
 use super::PlanBuilder;
 use crate::plan::condition::MachineCondition;
@@ -11,7 +11,7 @@ use crate::plan::draft::StepRef;
 use quorate_manifest::manifest::Role;
 use quorate_manifest::time::Span;
 use quorate_model::call::Verb;
-use quorate_model::host_settings::{differ_only_in_registries, host_settings, is_unfinished};
+use quorate_model::host_settings::{differ_harmlessly, host_settings, is_unfinished};
 use quorate_model::resource::{Kind, NodeSettings, Resource, ResourceId, ResourceSpec};
 use quorate_model::topology::Node;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ struct OutdatedMachine<'a> {
     node: &'a Node,
     /// What differs, for people.
     changes: String,
-    /// More than its registries changes.
+    /// More than its registries and backups changes.
     may_break: bool,
     /// It does not work now, and the settings may be the remedy.
     is_broken: bool,
@@ -113,7 +113,7 @@ impl<'a> PlanBuilder<'a> {
             (reported != wanted && self.is_peer(node)).then(|| OutdatedMachine {
                 node,
                 changes: wanted.changes_since(reported).unwrap_or_default(),
-                may_break: !differ_only_in_registries(reported, wanted),
+                may_break: !differ_harmlessly(reported, wanted),
                 is_broken: is_unfinished(reported) || !self.machine_works(node),
             })
         });

@@ -47,11 +47,11 @@ impl PlanBuilder<'_> {
             api_removals: api_removals.map(|(at, _)| at).collect(),
         };
         for (how, machine) in self.leaving_machines() {
-            if let Some(why) = self.reason_to_keep(&how, &machine) {
-                self.draft.block(&machine, why);
-            } else if let Some(why) = self.data.reason_to_keep(&machine) {
+            if let Some(why) = self.data.reason_to_keep(&machine) {
                 self.draft.block(&machine, why);
                 self.start_if_stopped(&how, &machine);
+            } else if let Some(why) = self.reason_to_keep(&how, &machine) {
+                self.draft.block(&machine, why);
             } else {
                 self.remove_machine(&how, &machine, &mut earlier);
             }
@@ -165,8 +165,9 @@ impl PlanBuilder<'_> {
         let mut before = self.successor_steps(machine);
         let member_removed = self.draft.step_reaching(&removed);
         before.extend(member_removed);
+        before.extend(self.last_volume_move(machine));
         let mut first = None;
-        for move_data in [Self::move_replicas, Self::evacuate] {
+        for move_data in [Self::move_volumes, Self::move_replicas, Self::evacuate] {
             if let Some((begin, moved)) = move_data(self, machine) {
                 self.after_arrivals(begin, &before, earlier);
                 if self.draft.get(begin).verb == Verb::SwitchOver {

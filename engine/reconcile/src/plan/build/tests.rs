@@ -30,6 +30,7 @@ mod repairs;
 mod settings;
 mod surplus_members;
 mod taints;
+mod volume_moves;
 mod warnings;
 
 const THREE_CLOUDS: &str = include_str!("../../../../../scenarios/manifests/three-clouds.yaml");

@@ -58,6 +58,33 @@ fn orchestrator_that_is_killed_again_and_again_finishes_the_move() {
 }
 
 #[test]
+fn old_manifest_gives_the_old_volume_back_while_the_successor_catches_up() {
+    let replace = "changes: [{replace: [workers]}]";
+    let whole = play(
+        three_replicas(),
+        &format!("{{name: p, for: 1h, until: converged, {replace}}}"),
+        3,
+    );
+    let removal = whole
+        .notes
+        .iter()
+        .find(|it| it.text.contains(" is removed"));
+    let removed_at = removal.expect("a replica moves").at.0 / 1_000_000_000;
+    for delay in [1, 20] {
+        let scenario = format!(
+            "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m, phases: [
+                {{name: p, for: {}s, {replace}}},
+                {{name: q, for: 1h, until: converged, changes: [{{apply: m}}], faults: [{{do: orchestrator.crash}}]}}],
+              expect: [{{measure: lost-volumes, atMost: 0}}, {{measure: lost-writes, of: orders, atMost: 0}}]}}",
+            removed_at + delay
+        );
+        let run = passing_runs(&scenario, [("m", three_replicas())], 1).swap_remove(0);
+        let counts = [" is removed", "has its old volume again"].map(|it| count(&run, it));
+        assert_eq!(counts, [1, 1], "{delay}");
+    }
+}
+
+#[test]
 fn move_continues_when_a_person_deletes_the_claim_of_a_destroyed_worker_at_once() {
     let scenario = "{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m, phases: [
         {name: p, for: 10s, changes: [{replace: [workers]}], faults: [{do: node.destroy, where: {name: workers/2}}]},

@@ -6,7 +6,7 @@ use crate::kube::{PodProgress, WorkloadId};
 use crate::storage::{VolumeId, volume_name};
 use crate::world::env::KubeReadEnv;
 use crate::world::view::WorldView;
-use quorate_model::call::{DatabaseView, ReplicaState, ReplicaView};
+use quorate_model::call::{DatabaseView, ReplicaState, ReplicaView, RetainedVolumes};
 use quorate_model::resource::ResourceId;
 
 impl WorldView<'_> {
@@ -27,14 +27,28 @@ impl WorldView<'_> {
             return None;
         }
         let retired = database.retired.iter();
-        let retired = retired.filter(|(machine, _)| self.is_cordoned(*machine));
         replicas.extend(retired.filter_map(|(machine, slot)| {
+            let id = VolumeId {
+                workload: workload.0,
+                slot: *slot,
+            };
+            let retained = if !self.storage.is_retained(id, *machine) {
+                None
+            } else if database.unreplaced.contains_key(&(*machine, *slot)) {
+                Some(RetainedVolumes::Returnable)
+            } else {
+                Some(RetainedVolumes::Kept)
+            };
+            if retained.is_none() && !self.is_cordoned(*machine) {
+                return None;
+            }
             Some(ReplicaView {
                 name: database.replica_name(*slot),
                 machine: self.shared.machine(*machine)?.id.clone(),
                 volumes: Vec::new(),
                 state: ReplicaState::Retired,
                 no_successor: None,
+                retained,
             })
         }));
         replicas.sort_by(|a, b| a.name.cmp(&b.name));
@@ -47,6 +61,8 @@ impl WorldView<'_> {
             unsettled: (!database.serves()).then(|| "it has no primary".to_owned()),
             primary: primary.map(|it| database.replica_name(it as u32)),
             replicas,
+            lacks_readiness_probe: false,
+            pod_problem: None,
         })
     }
 
@@ -78,6 +94,7 @@ impl WorldView<'_> {
                 false => self.replica_state(id, &database.model),
             },
             no_successor: self.why_no_successor(id, machine),
+            retained: None,
         })
     }
 

@@ -9,7 +9,7 @@ use quorate_model::call::{DatabaseView, ReplicaState, ReplicaView};
 use quorate_model::resource::ResourceId;
 
 impl SimWorld {
-    /// Answers [`Verb::SwitchOver`] and [`Verb::Retire`]. Each does the next thing, and is repeated until it is done.
+    /// Answers the calls about databases. Each does the next thing, and is repeated until it is done.
     pub(in crate::world) fn replica_call(&mut self, call: &Call) -> CallResult {
         let machine = call.target.machine();
         let mut outcome = Ok(Reply::Done);
@@ -19,7 +19,11 @@ impl SimWorld {
             };
             let done = match call.verb {
                 Verb::SwitchOver => self.switch_over(workload, &database, &machine),
-                _ => self.retire(workload, &database, &machine),
+                Verb::Retire => self.retire(workload, &database, &machine),
+                _ if call.target == machine.replicas() => {
+                    self.roll_back_replica(workload, &database, &machine)
+                }
+                _ => self.release_replica(workload, &database, &machine),
             };
             outcome = done.and(outcome);
         }
@@ -78,6 +82,10 @@ impl SimWorld {
         self.kube.cordon(node);
         if self.databases.get_mut(workload).retiring.insert(id.slot) {
             self.observer().check_retirement(id);
+            if replica.state.is_current() {
+                let state = self.databases.get_mut(workload);
+                state.unreplaced.insert((node, id.slot), self.shared.now());
+            }
         }
         self.databases.empty_copy(workload, id.slot);
         if !self.with_kube(|kube, env| kube.delete_claim(env, workload, id.slot)) {
@@ -86,7 +94,7 @@ impl SimWorld {
                 replica.name
             )));
         }
-        self.storage.delete_local(id);
+        self.storage.retain_local(id, node);
         let state = self.databases.get_mut(workload);
         state.retiring.remove(&id.slot);
         state.retired.insert((node, id.slot));

@@ -48,6 +48,7 @@ impl SimWorld {
 
     pub(in crate::world) fn observe_storage(&mut self) {
         self.shared.after(INTERVAL, WorldEvent::ObserveStorage);
+        self.release_previous_copies();
         let uses = self.view().volume_uses();
         let env = WorldStorageEnv {
             shared: &self.shared,
@@ -99,9 +100,12 @@ impl SimWorld {
 
     /// Answers a call about a machine of the replicated storage.
     pub(in crate::world) fn storage_call(&mut self, call: &Call) -> CallResult {
+        if let Some(volume) = call.target.moved_volume() {
+            return self.volume_move_call(call, volume);
+        }
         let (machine, now) = (call.target.machine(), self.shared.now());
         let done = match call.verb {
-            Verb::SwitchOver | Verb::Retire => return self.replica_call(call),
+            _ if call.target.is_of_databases() => return self.replica_call(call),
             Verb::Evict | Verb::Detach => {
                 for node in self.shared.endpoints_of(&machine) {
                     self.with_kube(|kube, env| match call.verb {
@@ -129,6 +133,10 @@ impl SimWorld {
     pub(in crate::world) fn lose_disk(&mut self, machine: &ResourceId, cause: DiskLoss) {
         if let Some(endpoint) = self.shared.find(machine) {
             self.kube.unmount_all(endpoint);
+            if cause == DiskLoss::Ordered {
+                self.destroy_all_retained(machine, endpoint);
+                self.observer().check_previous_copies(machine, endpoint);
+            }
             let lost = self.storage.lose_disk(self.shared.now(), endpoint, cause);
             self.data_are_lost(machine, &lost, cause);
         }

@@ -205,6 +205,7 @@ impl CnpgCluster {
             unsettled: self.unsettled(is_switching, has_operator),
             primary: Some(status.primaries.current_primary.clone()).filter(|it| !it.is_empty()),
             is_switching,
+            lacks_readiness_probe: false,
             templates: storage.chain(spaces).map(Storage::template).collect(),
         }
     }

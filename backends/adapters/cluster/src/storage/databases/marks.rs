@@ -1,6 +1,7 @@
 //! The annotations of nodes and volumes that record which replicas Quorate has begun to remove.
 
 use crate::api::{DRAINED, unschedulable};
+use crate::storage::places::Places;
 use k8s_openapi::api::core::v1::{Node, PersistentVolume, PersistentVolumeClaim, Pod};
 use kube::ResourceExt as _;
 use quorate_model::resource::ResourceId;
@@ -8,7 +9,7 @@ use quorate_node::node_name;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The annotation of the PersistentVolumes of such a replica. A provisioner may delete those with their claims, so
+/// The annotation of the PersistentVolumes of such a replica. A provisioner deletes those once they are released, so
 /// the node lists its retirements, too: in the value of [`DRAINED`], which ends with the cordon.
 pub(super) const RETIRED: &str = "quorate.dev/retired";
 
@@ -36,9 +37,14 @@ impl Retirement {
 
     /// The mark of a volume, unless the volume has been given to another claim since.
     pub(super) fn of_volume(volume: &PersistentVolume) -> Option<Self> {
-        let mark: Self = serde_json::from_str(volume.annotations().get(RETIRED)?).ok()?;
-        let claim = volume.spec.as_ref()?.claim_ref.as_ref()?.uid.as_ref()?;
-        mark.claims.contains(claim).then_some(mark)
+        volume.spec.as_ref()?.claim_ref.as_ref()?;
+        Self::last_of(volume)
+            .filter(|it| claim_uid(volume).is_none_or(|uid| it.claims.contains(uid)))
+    }
+
+    /// The mark that a volume got last, whichever claim has the volume now.
+    pub(super) fn last_of(volume: &PersistentVolume) -> Option<Self> {
+        serde_json::from_str(volume.annotations().get(RETIRED)?).ok()
     }
 
     pub(super) fn of_node(node: &Node) -> Vec<Self> {
@@ -49,14 +55,50 @@ impl Retirement {
     }
 }
 
-/// All marks, and for each whether a cordoned node has it.
+/// None if the volume is only reserved for the name of a claim.
+pub(super) fn claim_uid(volume: &PersistentVolume) -> Option<&String> {
+    volume.spec.as_ref()?.claim_ref.as_ref()?.uid.as_ref()
+}
+
+/// All marks, and for each whether a cordoned node or a retained volume has it.
 pub(super) fn retirements(
-    nodes: &[Node],
+    places: &Places,
     volumes: &[PersistentVolume],
 ) -> BTreeMap<Retirement, bool> {
-    let of_volumes = volumes.iter().filter_map(Retirement::of_volume);
-    let of_nodes = nodes.iter().flat_map(Retirement::of_node);
-    (of_volumes.map(|mark| (mark, false)))
-        .chain(of_nodes.map(|mark| (mark, true)))
-        .collect()
+    let of_nodes = places.nodes.iter().flat_map(Retirement::of_node);
+    let mut marks: BTreeMap<_, _> = of_nodes.map(|mark| (mark, true)).collect();
+    for volume in volumes {
+        if let Some(mark) = Retirement::of_volume(volume) {
+            *marks.entry(mark).or_default() |= is_retained(volume, places);
+        }
+    }
+    marks
+}
+
+/// The annotation of a PersistentVolume whose reclaim policy Quorate has set to `Retain`.
+pub(super) const RETAINED: &str = "quorate.dev/retained";
+
+/// The value of the annotation.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Retention {
+    /// The reclaim policy that the volume had before.
+    pub(super) policy: Option<String>,
+    /// A later Node with the same name does not have the data.
+    pub(super) node_uid: Option<String>,
+    /// Whether the replica's pod was Ready when its removal began.
+    pub(super) was_ready: bool,
+}
+
+impl Retention {
+    pub(super) fn of(volume: &PersistentVolume) -> Option<Self> {
+        serde_json::from_str(volume.annotations().get(RETAINED)?).ok()
+    }
+}
+
+/// Whether a volume is retained on a node that still exists.
+pub(super) fn is_retained(volume: &PersistentVolume, places: &Places) -> bool {
+    let node = Retirement::last_of(volume).and_then(|it| places.node(&node_name(&it.machine)));
+    let both = Retention::of(volume).zip(node);
+    both.is_some_and(|(retention, node)| retention.node_uid == node.uid())
 }

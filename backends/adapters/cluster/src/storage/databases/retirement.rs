@@ -1,9 +1,9 @@
-//! Gives up a replica: marks it, and deletes its claims and its pod. Its controller then creates a successor.
+//! Gives up a replica: retains its volumes, and deletes its claims and its pod. Its controller then creates a successor.
 //!
 //! The marks come first, so a call that follows a killed one finds what is left to delete. They name claims by UID,
 //! because the successor's claims have the same names.
 
-use super::marks::{RETIRED, Retirement};
+use super::marks::{Retirement, is_retained};
 use super::view::{Database, DatabaseReplica, Databases};
 use crate::api::{DRAINED, has_ended, with_timeout};
 use crate::storage::places::Places;
@@ -17,15 +17,30 @@ use quorate_model::resource::ResourceId;
 use quorate_node::node_name;
 use serde_json::json;
 
-impl Databases<'_> {
+impl<'a> Databases<'a> {
     /// Whether a volume remains of a replica whose retirement is over. It has no data to protect, and a later machine
     /// with the name of its node never had them.
-    pub(in crate::storage) fn is_remnant(&self, volume: &PersistentVolume) -> bool {
+    pub(in crate::storage) fn is_remnant(
+        &self,
+        volume: &PersistentVolume,
+        places: &Places,
+    ) -> bool {
         let mut replicas = self.0.iter().flat_map(|database| &database.replicas);
         let phase = volume.status.as_ref().and_then(|it| it.phase.as_deref());
         Retirement::of_volume(volume).is_some()
             && phase != Some("Bound")
+            && !is_retained(volume, places)
             && !replicas.any(|it| it.view.volumes.contains(&volume.name_any()))
+    }
+
+    /// The replica of each database that is removed from a machine next, with its mark.
+    pub(super) fn next_retirements(
+        &self,
+        machine: &ResourceId,
+    ) -> Result<Vec<(&DatabaseReplica<'a>, Retirement)>, ApiError> {
+        let all = self.0.iter();
+        all.filter_map(|it| it.to_retire(machine).transpose())
+            .collect()
     }
 
     /// Gives up one replica of each database on a machine.
@@ -38,10 +53,7 @@ impl Databases<'_> {
         places: &Places<'_>,
         machine: &ResourceId,
     ) -> Result<(), ApiError> {
-        let mut chosen = Vec::new();
-        for database in &self.0 {
-            chosen.extend(database.to_retire(machine)?);
-        }
+        let chosen = self.next_retirements(machine)?;
         if chosen.is_empty() {
             return Ok(());
         }
@@ -50,21 +62,8 @@ impl Databases<'_> {
             cordon(requests, node, marks).await?;
         }
         for (replica, mark) in &chosen {
-            let fields = json!({"metadata": {"annotations": {RETIRED: json!(mark).to_string()}}});
-            for volume in &mark.volumes {
-                (requests.merge("/api/v1/persistentvolumes", volume, fields.clone())).await?;
-            }
-            // Claims go first, or the controller would start the pod with them again.
-            for claim in &replica.claims {
-                delete(requests, *claim).await?;
-            }
-            // Even a pod that has ended keeps a claim from being deleted.
-            let mut pods = replica.helpers.clone();
-            pods.retain(|pod| has_ended(pod));
-            pods.extend(replica.pod);
-            for pod in pods {
-                delete(requests, pod).await?;
-            }
+            replica.retain(requests, places, mark).await?;
+            replica.delete_objects(requests).await?;
         }
         let names: Vec<_> = chosen.iter().map(|(_, it)| it.replica.as_str()).collect();
         let message = format!(
@@ -98,14 +97,36 @@ impl<'a> Database<'a> {
             let message = format!("{} is the primary of {}", replica.view.name, view.name);
             return Err(ApiError::new(ErrorClass::Refused, message));
         }
-        let mark = replica.retirement.clone().unwrap_or_else(|| Retirement {
+        Ok(Some((replica, self.mark(replica))))
+    }
+
+    /// The mark that a replica has, or gets when it is removed.
+    pub(super) fn mark(&self, replica: &DatabaseReplica) -> Retirement {
+        replica.retirement.clone().unwrap_or_else(|| Retirement {
             owner: self.workload.metadata().uid.clone().unwrap_or_default(),
             replica: replica.view.name.clone(),
-            machine: machine.clone(),
+            machine: replica.view.machine.clone(),
             claims: replica.claims.iter().filter_map(|it| it.uid()).collect(),
             volumes: replica.view.volumes.clone(),
-        });
-        Ok(Some((replica, mark)))
+        })
+    }
+}
+
+impl DatabaseReplica<'_> {
+    /// Deletes its claims and its pod. Its volumes must be retained first.
+    pub(super) async fn delete_objects(&self, requests: &ApiRequests) -> Result<(), ApiError> {
+        // Claims go first, or the controller would start the pod with them again.
+        for claim in &self.claims {
+            delete(requests, *claim).await?;
+        }
+        // Even a pod that has ended keeps a claim from being deleted.
+        let mut pods = self.helpers.clone();
+        pods.retain(|pod| has_ended(pod));
+        pods.extend(self.pod);
+        for pod in pods {
+            delete(requests, pod).await?;
+        }
+        Ok(())
     }
 }
 

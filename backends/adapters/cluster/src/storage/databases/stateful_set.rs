@@ -83,10 +83,33 @@ pub(super) fn describe(set: &StatefulSet, own: &[&Pod]) -> Description {
         unsettled,
         primary,
         is_switching,
+        lacks_readiness_probe: !has_readiness_probe(set),
         templates: specs
             .map(|spec| ClaimTemplate::new(spec, &None, &None))
             .collect(),
     }
+}
+
+/// The probe of a sidecar without access to the data does not count. A readiness gate does.
+fn has_readiness_probe(set: &StatefulSet) -> bool {
+    let Some(pod) = set.spec.as_ref().and_then(|it| it.template.spec.as_ref()) else {
+        return false;
+    };
+    let containers = pod
+        .containers
+        .iter()
+        .chain(pod.init_containers.iter().flatten());
+    let mut volumes = containers
+        .filter(|it| it.readiness_probe.is_some())
+        .flat_map(|it| {
+            let mounts = it.volume_mounts.iter().flatten().map(|it| &it.name);
+            mounts.chain(it.volume_devices.iter().flatten().map(|it| &it.name))
+        });
+    volumes.any(|name| templates(set).any(|it| it.name_any() == *name))
+        || pod
+            .readiness_gates
+            .as_ref()
+            .is_some_and(|it| !it.is_empty())
 }
 
 fn is_rolling_out(set: &StatefulSet) -> bool {

@@ -1,5 +1,7 @@
 //! Whether another node could take the successor of a replica: its pod, and new volumes for it.
 
+mod moves;
+
 use super::node_of;
 use crate::api::{is_terminating, milli, node_ready, unschedulable};
 use crate::storage::local::reaches;
@@ -19,16 +21,18 @@ use std::collections::BTreeMap;
 
 const NO_PROVISIONER: &str = "kubernetes.io/no-provisioner";
 const DEFAULT_CLASS: &str = "storageclass.kubernetes.io/is-default-class";
+/// With this annotation, the claims of a database may request more than the system disk of a node has.
+pub(super) const IGNORE_CLAIM_SIZE: &str = "quorate.dev/ignore-claim-size";
 
 /// What the scheduler reads besides nodes, pods and volumes.
 #[derive(Default)]
-pub(super) struct PlacementAnswers {
+pub(in crate::storage) struct PlacementAnswers {
     classes: Vec<StorageClass>,
     namespaces: Vec<Namespace>,
 }
 
 impl PlacementAnswers {
-    pub(super) async fn read(requests: &ApiRequests) -> Result<Self, ApiError> {
+    pub(in crate::storage) async fn read(requests: &ApiRequests) -> Result<Self, ApiError> {
         let (classes, namespaces) = tokio::try_join!(
             requests.list("/apis/storage.k8s.io/v1/storageclasses", ""),
             requests.list("/api/v1/namespaces", ""),
@@ -78,8 +82,33 @@ impl ClaimTemplate {
     }
 }
 
+/// The volumes that a provisioner would create for a successor.
+pub(super) struct Provisioning<'a> {
+    /// The nodes from which the scheduler would choose.
+    pub(super) nodes: Vec<&'a Node>,
+    millibytes: u128,
+}
+
+impl Provisioning<'_> {
+    /// Names a node whose system disk is smaller than the claims.
+    pub(super) fn too_small(&self) -> Option<String> {
+        self.nodes.iter().find_map(|node| {
+            let allocatable = node.status.as_ref()?.allocatable.as_ref()?;
+            let size = milli(allocatable.get("ephemeral-storage")?);
+            (size < self.millibytes).then(|| format!(
+                "its claims request {} GiB, and its pod may be scheduled to {}, which has {} GiB; \
+                 use larger disks, or annotate the database with {IGNORE_CLAIM_SIZE}=true to \
+                 compare only its data with the free space",
+                self.millibytes.div_ceil(1000 << 30),
+                node.name_any(),
+                size / (1000 << 30)
+            ))
+        })
+    }
+}
+
 /// The cluster as the scheduler sees it.
-pub(super) struct Scheduler<'a> {
+pub(in crate::storage) struct Scheduler<'a> {
     cluster: Cluster,
     objects: Objects,
     classes: &'a [StorageClass],
@@ -90,7 +119,7 @@ pub(super) struct Scheduler<'a> {
 }
 
 impl<'a> Scheduler<'a> {
-    pub(super) fn new(
+    pub(in crate::storage) fn new(
         responses: &'a PlacementAnswers,
         nodes: &'a [Node],
         pods: &[Pod],
@@ -139,18 +168,41 @@ impl<'a> Scheduler<'a> {
         leaving: &str,
         claims: &[String],
         templates: &[ClaimTemplate],
-    ) -> Result<(), String> {
+    ) -> Result<Option<Provisioning<'a>>, String> {
+        let (mut prepared, mut classes, mut millibytes) = (Vec::new(), Vec::new(), 0);
+        for template in templates {
+            let class = self.class_of(template)?;
+            if class.provisioner == NO_PROVISIONER {
+                prepared.push((class.name_any(), template));
+            } else {
+                classes.push(class.name_any());
+                millibytes += template.millibytes;
+            }
+        }
+        let mut nodes = self.nodes_for(pod, leaving, claims, &classes)?;
+        nodes.retain(|it| self.has_volumes(it, &prepared));
+        if nodes.is_empty() {
+            return Err(
+                "no node that could run its pod has available PersistentVolumes for it".to_owned(),
+            );
+        }
+        Ok((!classes.is_empty()).then_some(Provisioning { nodes, millibytes }))
+    }
+
+    /// The nodes other than `leaving` that could take a pod like this one, without `claims` and with new volumes of
+    /// these StorageClasses. There is at least one.
+    pub(in crate::storage) fn nodes_for(
+        &mut self,
+        pod: &Pod,
+        leaving: &str,
+        claims: &[String],
+        classes: &[String],
+    ) -> Result<Vec<&'a Node>, String> {
         let read = pod_from_json(&json(pod)).map_err(|error| error.to_string())?;
         let mut spec = PodSpec::clone(&read.spec);
         spec.claims.retain(|claim| !claims.contains(claim));
-        let mut prepared = Vec::new();
-        for template in templates {
-            let class = self.class_of(template)?;
-            match class.provisioner == NO_PROVISIONER {
-                true => prepared.push((class.name_any(), template)),
-                false => spec.ephemeral_classes.push(Some(class.name_any())),
-            }
-        }
+        spec.ephemeral_classes
+            .extend(classes.iter().cloned().map(Some));
         let spec = self.objects.resolve(&spec);
         if let Some(rule) = spec.unknown_rules.first() {
             return Err(format!(
@@ -176,12 +228,7 @@ impl<'a> Scheduler<'a> {
                     .to_owned(),
             );
         }
-        match fitting.iter().any(|it| self.has_volumes(it, &prepared)) {
-            true => Ok(()),
-            false => Err(
-                "no node that could run its pod has available PersistentVolumes for it".to_owned(),
-            ),
-        }
+        Ok(fitting)
     }
 
     fn class_of(&self, template: &ClaimTemplate) -> Result<&'a StorageClass, String> {

@@ -1,20 +1,18 @@
 //! From claims, pods and marks to the engine's view of each database.
 
 use super::marks::{Retirement, retirements};
-use super::successor::Scheduler;
+use super::pods::{is_starting, problem};
+use super::successor::{IGNORE_CLAIM_SIZE, Scheduler};
 use super::{DatabaseAnswers, DatabaseObject, Description, cnpg, controls, full_name, volume_name};
 use crate::api::{is_ready, is_terminating};
 use crate::storage::places::Places;
-use crate::storage::volumes::claims_of;
+use crate::storage::volumes::{claims_of, directory};
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Pod};
 use kube::ResourceExt as _;
 use quorate_model::call::{
     DatabaseView, ReplicaState, ReplicaView, VolumeReplicaState, VolumeReplicaView, VolumeView,
 };
 use quorate_node::node_name;
-
-/// Why a container waits that will start by itself.
-const STARTING: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 
 /// The databases of a cluster, in order of name.
 pub(in crate::storage) struct Databases<'a>(pub(super) Vec<Database<'a>>);
@@ -23,16 +21,20 @@ pub(super) struct Database<'a> {
     pub(super) workload: &'a DatabaseObject,
     pub(super) description: Description,
     pub(super) replicas: Vec<DatabaseReplica<'a>>,
+    pod_problem: Option<String>,
 }
 
 /// A replica with its objects.
 pub(super) struct DatabaseReplica<'a> {
     pub(super) view: ReplicaView,
     pub(super) claims: Vec<&'a PersistentVolumeClaim>,
+    pub(super) volumes: Vec<&'a PersistentVolume>,
     pub(super) pod: Option<&'a Pod>,
     /// The other pods that mount its claims, such as that of the Job that fills them.
     pub(super) helpers: Vec<&'a Pod>,
     pub(super) retirement: Option<Retirement>,
+    /// The nodes on which a provisioner may create directories for its successor.
+    pub(super) disk_nodes: Vec<String>,
 }
 
 impl<'a> Databases<'a> {
@@ -49,7 +51,7 @@ impl<'a> Databases<'a> {
         }
         let mut scheduler = Scheduler::new(&responses.placement, places.nodes, pods, volumes);
         let has_operator = pods.iter().any(cnpg::is_working_operator);
-        let marks = retirements(places.nodes, volumes);
+        let marks = retirements(places, volumes);
         let mut found = Vec::new();
         for workload in &responses.workloads {
             let metadata = workload.metadata();
@@ -57,21 +59,25 @@ impl<'a> Databases<'a> {
             let near: Vec<_> = near.collect();
             let own = (near.iter().copied()).filter(|pod| controls(metadata, &pod.metadata));
             let own: Vec<_> = own.collect();
+            let mut claims = workload.claims(&responses.claims);
+            let users = claims
+                .iter()
+                .flat_map(|(name, it)| helpers(name, it, &near));
             let mut database = Database {
+                pod_problem: own.iter().copied().chain(users).find_map(problem),
                 workload,
                 description: workload.describe(&own, has_operator),
                 replicas: Vec::new(),
             };
-            let mut claims = workload.claims(&responses.claims);
             let pod_of = |name: &str| own.iter().copied().find(|pod| pod.name_any() == name);
-            for (mark, is_cordoned) in &marks {
+            for (mark, is_listed) in &marks {
                 if Some(&mark.owner) == metadata.uid.as_ref() {
                     let of_name = claims.entry(mark.replica.clone()).or_default();
                     let old: Vec<_> = of_name.extract_if(.., |it| mark.has(it)).collect();
                     // The successor has the same name. The pod is the successor's as soon as that has a claim.
                     let pod = pod_of(&mark.replica);
                     let pod = pod.filter(|pod| of_name.is_empty() && !mark.is_elsewhere(pod));
-                    database.add_marked(mark, *is_cordoned, old, pod, &near, local);
+                    database.add_marked(mark, *is_listed, old, pod, &near, local);
                 }
             }
             for (name, claims) in claims {
@@ -79,6 +85,7 @@ impl<'a> Databases<'a> {
                 let replica = database.replica(name, claims, pod, &near, local);
                 database.replicas.extend(replica);
             }
+            database.find_volumes(places, volumes);
             database.find_successors(scheduler.as_mut().map_err(|it| it.to_string()));
             (database.replicas).sort_by(|a, b| a.view.name.cmp(&b.view.name));
             found.extend(Some(database).filter(|it| !it.replicas.is_empty()));
@@ -100,6 +107,8 @@ impl<'a> Database<'a> {
             needed: self.description.needed,
             unsettled: self.description.unsettled.clone(),
             primary: self.description.primary.clone(),
+            lacks_readiness_probe: self.description.lacks_readiness_probe,
+            pod_problem: self.pod_problem.clone(),
             replicas: self.replicas.iter().map(|it| it.view.clone()).collect(),
         }
     }
@@ -141,6 +150,7 @@ impl<'a> Database<'a> {
             volumes: volumes.into_iter().map(str::to_owned).collect(),
             state,
             no_successor: None,
+            retained: None,
         };
         Some(DatabaseReplica {
             view,
@@ -148,6 +158,8 @@ impl<'a> Database<'a> {
             pod,
             helpers,
             retirement: None,
+            volumes: Vec::new(),
+            disk_nodes: Vec::new(),
         })
     }
 
@@ -155,7 +167,7 @@ impl<'a> Database<'a> {
     fn add_marked(
         &mut self,
         mark: &Retirement,
-        is_cordoned: bool,
+        is_listed: bool,
         claims: Vec<&'a PersistentVolumeClaim>,
         pod: Option<&'a Pod>,
         near: &[&'a Pod],
@@ -168,28 +180,52 @@ impl<'a> Database<'a> {
             found.map_or(ReplicaState::Unknown, |it| it.view.state)
         } else if is_left {
             ReplicaState::Retiring
-        } else if is_cordoned {
+        } else if is_listed {
             ReplicaState::Retired
         } else {
             return;
         };
-        let exists = |name: &&String| local.iter().any(|volume| volume.name == **name);
         self.replicas.push(DatabaseReplica {
             view: ReplicaView {
                 name: mark.replica.clone(),
                 machine: mark.machine.clone(),
-                volumes: mark.volumes.iter().filter(exists).cloned().collect(),
+                volumes: mark.volumes.clone(),
                 state,
                 no_successor: None,
+                retained: None,
             },
             helpers: helpers(&mark.replica, &claims, near),
             claims,
             pod,
             retirement: Some(mark.clone()),
+            volumes: Vec::new(),
+            disk_nodes: Vec::new(),
         });
     }
 
+    fn find_volumes(&mut self, places: &Places, all: &'a [PersistentVolume]) {
+        for replica in &mut self.replicas {
+            let named = |name| {
+                all.iter()
+                    .find(|it| it.metadata.name.as_ref() == Some(name))
+            };
+            replica.volumes = replica.view.volumes.iter().filter_map(named).collect();
+            // A volume that has another claim now must not count as given up.
+            let is_own = |it: &&&PersistentVolume| {
+                replica.view.state != ReplicaState::Retired || Retirement::of_volume(it).is_some()
+            };
+            let own = replica.volumes.iter().filter(is_own);
+            replica.view.volumes = own.map(|it| it.name_any()).collect();
+        }
+        for at in 0..self.replicas.len() {
+            self.replicas[at].view.retained = self.retained(&self.replicas[at], places);
+        }
+    }
+
     fn find_successors(&mut self, mut scheduler: Result<&mut Scheduler, String>) {
+        let annotations = self.workload.metadata().annotations.as_ref();
+        let ignores_size = annotations.and_then(|all| all.get(IGNORE_CLAIM_SIZE));
+        let ignores_size = ignores_size.is_some_and(|it| it == "true");
         let undecided = self.replicas.iter_mut();
         for replica in undecided.filter(|it| it.retirement.is_none()) {
             let claims: Vec<_> = replica.claims.iter().map(|it| it.name_any()).collect();
@@ -201,7 +237,15 @@ impl<'a> Database<'a> {
                 ),
                 (Ok(scheduler), Some(pod)) => {
                     let templates = &self.description.templates;
-                    scheduler.place(pod, &node, &claims, templates).err()
+                    let has_directory = replica.volumes.iter().any(|it| directory(it).is_some());
+                    match scheduler.place(pod, &node, &claims, templates) {
+                        Ok(Some(provisioning)) if has_directory => {
+                            replica.disk_nodes =
+                                provisioning.nodes.iter().map(|it| it.name_any()).collect();
+                            provisioning.too_small().filter(|_| !ignores_size)
+                        }
+                        placed => placed.err(),
+                    }
                 }
             };
         }
@@ -220,18 +264,4 @@ fn helpers<'a>(replica: &str, claims: &[&PersistentVolumeClaim], near: &[&'a Pod
     let mounts = |pod: &&Pod| claims_of(pod).iter().any(|claim| claims.contains(claim));
     let others = near.iter().copied().filter(|pod| pod.name_any() != replica);
     others.filter(mounts).collect()
-}
-
-/// Whether a pod that is not ready has a node, and nothing in it has failed.
-fn is_starting(pod: &Pod) -> bool {
-    let Some(status) = &pod.status else {
-        return false;
-    };
-    let containers = [&status.init_container_statuses, &status.container_statuses];
-    let states = containers.into_iter().flatten().flatten();
-    let waiting = states.filter_map(|it| it.state.as_ref()?.waiting.as_ref());
-    let mut reasons = waiting.filter_map(|it| it.reason.as_deref());
-    super::node_of(pod).is_some()
-        && status.phase.as_deref() != Some("Failed")
-        && reasons.all(|reason| STARTING.contains(&reason))
 }

@@ -1,5 +1,6 @@
 mod changes;
 mod databases;
+mod retained;
 
 use super::*;
 use quorate_model::call::VolumeSystem;
@@ -11,11 +12,11 @@ fn bound_to(mut spec: Value, key: &str, values: &[&str]) -> Value {
     spec
 }
 
-fn local_on(name: &str) -> Value {
+pub(super) fn local_on(name: &str) -> Value {
     bound_to(json!({"local": {"path": "/d"}}), places::HOSTNAME, &[name])
 }
 
-fn user_of(claim: &str) -> Value {
+pub(super) fn user_of(claim: &str) -> Value {
     json!({"spec": {"volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": claim}}]}})
 }
 

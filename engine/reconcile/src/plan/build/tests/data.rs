@@ -112,10 +112,8 @@ fn machine_with_a_local_volume_stays_until_the_manifest_gives_it_up() {
     assert_eq!(removed(&plan), ["shop/w/2"]);
     assert_eq!(
         held(&plan, "shop/w/1"),
-        "cannot be removed: the node has the last replica of default/data-db-0; if the \
-         StatefulSet replicates the data, give it the annotation quorate.dev/replicas-needed, \
-         and Quorate moves one replica at a time; to discard the data, add w/1 or the \
-         PersistentVolumeClaims to spec.volumes.mayLose"
+        "cannot be removed: moving default/data-db-0 to another node stops all pods of a workload for about 15s; \
+         to accept that, add the PersistentVolumeClaims to spec.volumes.mayInterrupt"
     );
     assert!(!titles(&plan).contains(&"drain shop/w/1/worker".to_owned()));
     for name in ["w/1", "default/data-db-0"] {

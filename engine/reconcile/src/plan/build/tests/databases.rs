@@ -2,7 +2,7 @@
 
 use super::data::{break_machine, held, removed, upgraded, view};
 use super::*;
-use quorate_model::call::{MachineState, ReplicaState, ReplicaView, Verb};
+use quorate_model::call::{MachineState, ReplicaState, ReplicaView, RetainedVolumes, Verb};
 use quorate_model::fixtures::with_data;
 use serde_json::json;
 
@@ -54,6 +54,7 @@ fn replicas_are_replaced_one_at_a_time_and_the_primary_last() {
         "switch-over shop/w/2/replicas",
         "retire shop/w/2/replicas",
         "read shop/w/2/replicas",
+        "update shop/w/2/retained-volumes",
         "drain shop/w/2/worker",
         "delete shop/w/2",
         "switch-over shop/w/3/replicas",
@@ -200,4 +201,42 @@ fn check_refuses_a_move_that_skips_one_of_its_steps() {
             "{title}: {found:?}"
         );
     }
+}
+
+#[test]
+fn database_without_a_readiness_probe_blocks_its_machines() {
+    let old = with_database();
+    let mut observed = built(&old);
+    view(&mut observed).data.databases[0].lacks_readiness_probe = true;
+    let plan = planned(&with_other_machines(&old), &observed);
+    assert_eq!(removed(&plan), [""; 0]);
+    assert!(held(&plan, "shop/w/2").contains("has no readiness probe"));
+}
+
+#[test]
+fn machine_that_is_desired_again_gets_its_replica_back_unless_the_successor_is_current() {
+    let [rollback, release] = [
+        "update shop/w/3/replicas",
+        "update shop/w/3/retained-volumes",
+    ];
+    let old = with_database();
+    let mut observed = built(&old);
+    let successor = ReplicaView {
+        name: replica(&mut observed, 3).name.clone(),
+        ..replica(&mut observed, 2).clone()
+    };
+    cordon(&mut observed, 3, ReplicaState::Retired);
+    replica(&mut observed, 3).retained = Some(RetainedVolumes::Returnable);
+    assert_requires(&planned(&old, &observed), release, rollback);
+
+    replica(&mut observed, 2).state = ReplicaState::CatchingUp;
+    assert!(held(&planned(&old, &observed), "shop/w/3/replicas").contains("is catching up"));
+
+    replica(&mut observed, 2).state = ReplicaState::Current;
+    view(&mut observed).data.databases[0]
+        .replicas
+        .push(successor);
+    let plan = planned(&old, &observed);
+    at(&plan, release);
+    assert!(!titles(&plan).contains(&rollback.to_owned()));
 }

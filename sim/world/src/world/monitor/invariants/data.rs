@@ -3,11 +3,12 @@
 
 use crate::ids::EndpointId;
 use crate::kube::WorkloadId;
-use crate::storage::{LostData, VolumeId};
+use crate::storage::{LostData, SimMove, VolumeId, volume_name};
 use crate::world::monitor::{Invariant, Observer};
 use crate::world::shared::label;
 use quorate_manifest::time::Span;
 use quorate_model::resource::ResourceId;
+use quorate_node::VolumeBinding;
 use quorate_reconcile::engine::Mode;
 
 /// So long after a fault has taken a copy, the storage and Kubernetes may still show it as good.
@@ -69,9 +70,46 @@ impl Observer<'_> {
         }
     }
 
+    /// A local volume was bound to the other node of its move, where a pod can now start. That copy has every write,
+    /// unless the manifest gives the newer one up.
+    pub(in crate::world) fn check_rebinding(&mut self, id: VolumeId, moving: &SimMove) {
+        if moving.binding == VolumeBinding::Source {
+            return self.check_loss(&moving.target.id, &single(id), "the latest writes");
+        }
+        let pod = self.world.kube.claimant(WorkloadId(id.workload), id.slot);
+        if !moving.is_copy_complete() || pod.is_some_and(|it| it.machine.is_some()) {
+            let claim = self.world.storage.claim(id);
+            self.violate(
+                Invariant::DataGuard,
+                format!("a pod can start with an incomplete copy of {claim}"),
+            );
+        }
+    }
+
+    /// The orchestrator destroys a machine. Each volume that has left it has had a Ready pod since.
+    pub(in crate::world) fn check_previous_copies(
+        &mut self,
+        machine: &ResourceId,
+        endpoint: EndpointId,
+    ) {
+        for (id, _) in self
+            .world
+            .storage
+            .previous_copies
+            .iter()
+            .filter(|it| it.1 == endpoint)
+        {
+            self.check_loss(machine, &single(*id), "the previous copy, still needed,");
+        }
+    }
+
     /// The orchestrator has destroyed the last copy of these data with a machine. It may if the cluster is
     /// destroyed, or if the manifest names the machine or the data.
     pub(in crate::world) fn check_last_copy(&mut self, machine: &ResourceId, lost: &LostData) {
+        self.check_loss(machine, lost, "the last replica");
+    }
+
+    fn check_loss(&mut self, machine: &ResourceId, lost: &LostData, what: &str) {
         let now = self.world.shared.now();
         let was_unseen = lost.struck_at.is_some_and(|at| now.since(at) < UNSEEN);
         let may_lose = &self.world.manifest.spec.volumes.may_lose;
@@ -89,13 +127,17 @@ impl Observer<'_> {
         let claims = lost.volumes.iter().map(|id| self.world.storage.claim(*id));
         let claims: Vec<String> = claims.filter(|claim| !is_given_up(claim)).collect();
         if !claims.is_empty() {
-            let text = format!(
-                "{} had the last replica of {}",
-                label(machine),
-                claims.join(", ")
-            );
+            let text = format!("{} had {what} of {}", label(machine), claims.join(", "));
             self.violate(Invariant::DataGuard, text);
         }
+    }
+}
+
+fn single(id: VolumeId) -> LostData {
+    LostData {
+        name: volume_name(id),
+        volumes: vec![id],
+        struck_at: None,
     }
 }
 

@@ -5,7 +5,7 @@ use super::*;
 
 impl Lab {
     /// The changes that Quorate has asked for, as `DELETE pods/db-2`.
-    fn writes(&self) -> Vec<String> {
+    pub(super) fn writes(&self) -> Vec<String> {
         let asked = &self.api.store.lock().unwrap().asked;
         let writes = asked
             .iter()
@@ -24,7 +24,7 @@ impl Lab {
         bodies
     }
 
-    async fn refused(&self, verb: Verb, number: u32) -> String {
+    pub(super) async fn refused(&self, verb: Verb, number: u32) -> String {
         let error = self.change(verb, number).await.unwrap_err();
         assert_eq!(error.class, ErrorClass::Refused, "{error}");
         error.detail
@@ -37,7 +37,7 @@ impl Lab {
         self.api.store.lock().unwrap().denied.clear();
     }
 
-    fn release(&self, worker: u32) {
+    pub(super) fn release(&self, worker: u32) {
         self.edit(
             &volume_path(worker),
             json!({"status": {"phase": "Released"}}),

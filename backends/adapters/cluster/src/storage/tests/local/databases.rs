@@ -1,11 +1,13 @@
 //! How databases are read. Replica N of `db` is on worker N, and worker 4 is empty.
 
 use super::*;
-use quorate_fake_cluster::FakeProgram;
+use quorate_fake_cluster::{FakeMachines, FakeProgram, serve_machines};
 use quorate_model::call::DatabaseView;
 
 pub(super) const CLUSTER: &str = "/apis/postgresql.cnpg.io/v1/namespaces/default/clusters/db";
 pub(super) const SET: &str = "/apis/apps/v1/namespaces/default/statefulsets/db";
+/// Bytes and inodes. Each replica has 2 MB in 10 files.
+const ENOUGH_SPACE: &str = "3000000 100";
 const CLASS: &str = "/apis/storage.k8s.io/v1/storageclasses/local";
 const OPERATOR: &str = "/api/v1/namespaces/cnpg/pods/operator-x";
 
@@ -36,7 +38,7 @@ fn replicas(database: &DatabaseView) -> String {
 
 impl Lab {
     pub(super) async fn with_cnpg() -> Self {
-        let lab = Self::with_replicas().await;
+        let lab = Self::with_replicas(ENOUGH_SPACE).await;
         let cluster = json!({
             "metadata": {"name": "db", "namespace": "default", "uid": "owner", "resourceVersion": "7"},
             "spec": {
@@ -54,7 +56,13 @@ impl Lab {
     }
 
     pub(super) async fn with_stateful_set() -> Self {
-        let lab = Self::with_replicas().await;
+        Self::with_free_space(ENOUGH_SPACE).await
+    }
+
+    /// A StatefulSet on nodes that report this free space.
+    pub(super) async fn with_free_space(free: &str) -> Self {
+        let lab = Self::with_replicas(free).await;
+        let container = json!({"name": "c", "readinessProbe": {}, "volumeMounts": [{"name": "data", "mountPath": "/d"}]});
         let claim = json!({"metadata": {"name": "data"}, "spec": {"storageClassName": "local"}});
         let annotations = json!({
             "quorate.dev/replicas-needed": "2", "quorate.dev/primary-label": "cnpg.io/instanceRole=primary",
@@ -62,7 +70,7 @@ impl Lab {
         let set = json!({
             "metadata": {"name": "db", "namespace": "default", "uid": "owner", "annotations": annotations},
             "spec": {
-                "replicas": 3, "ordinals": {"start": 1}, "selector": {}, "template": {},
+                "replicas": 3, "ordinals": {"start": 1}, "selector": {}, "template": {"spec": {"containers": [container]}},
                 "volumeClaimTemplates": [claim],
             },
             "status": {"replicas": 3, "updatedReplicas": 3},
@@ -71,8 +79,18 @@ impl Lab {
         lab
     }
 
-    async fn with_replicas() -> Self {
-        let lab = Self::start().await;
+    async fn with_replicas(free: &str) -> Self {
+        let output = [
+            ("measure local volumes", "2000000 10".to_owned()),
+            ("measure free disk space", free.to_owned()),
+        ]
+        .into();
+        let (api, hosts) = serve_machines(FakeMachines {
+            output,
+            ..FakeMachines::default()
+        })
+        .await;
+        let lab = Self::with_nodes(api, ClusterAccess::new(hosts, manifest()));
         lab.api.store.lock().unwrap().groups = vec!["postgresql.cnpg.io", "storage.k8s.io"];
         let class = json!({
             "metadata": {"name": "local"}, "provisioner": "rancher.io/local-path",
@@ -98,7 +116,7 @@ impl Lab {
         let reference = json!({"name": claim, "uid": format!("claim-{worker}")});
         self.edit(
             &volume_path(worker),
-            json!({"spec": {"claimRef": reference}}),
+            json!({"spec": {"claimRef": reference, "persistentVolumeReclaimPolicy": "Delete"}}),
         );
         let metadata = json!({
             "name": claim, "namespace": "default", "uid": format!("claim-{worker}"),
@@ -133,7 +151,7 @@ impl Lab {
         programs.insert("psql".to_owned(), program);
     }
 
-    async fn database(&self) -> DatabaseView {
+    pub(super) async fn database(&self) -> DatabaseView {
         let [database] = self.data().await.databases.try_into().unwrap();
         database
     }

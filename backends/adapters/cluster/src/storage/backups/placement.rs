@@ -1,0 +1,101 @@
+//! Chooses the node for a restored volume.
+
+use super::objects::{ClusterObjects, directory_of};
+use super::{VolumeBackupClient, invalid};
+use crate::api::unschedulable;
+use crate::storage::databases::successor::{PlacementAnswers, Scheduler};
+use crate::storage::volumes::{self, claims_of};
+use k8s_openapi::api::core::v1::{Node, Pod};
+use kube::ResourceExt as _;
+use quorate_hosts::JobRunner;
+use quorate_model::call::ApiError;
+
+impl<R: JobRunner> VolumeBackupClient<'_, R> {
+    /// The volume's own node, the node with the other volumes of its pod, or else a node on which its pod can run.
+    pub(super) async fn choose_node(
+        &self,
+        objects: &ClusterObjects,
+        claim: &str,
+    ) -> Result<String, ApiError> {
+        let pods = objects.pods_of(claim);
+        let related =
+            std::iter::once(claim.to_owned()).chain(pods.iter().flat_map(|it| claims_of(it)));
+        let mut nodes = related.filter_map(|it| Some(directory_of(objects.volume_of(&it)?)?.0));
+        if let Some(node) = nodes.find(|it| self.is_usable(objects, it)) {
+            return Ok(node.to_owned());
+        }
+        let answers = self.request(PlacementAnswers::read).await?;
+        let candidates = match pods
+            .first()
+            .copied()
+            .or_else(|| sibling_pod(objects, claim))
+        {
+            Some(pod) => nodes_for(objects, &answers, pod, pods.is_empty()),
+            None => Ok(objects
+                .nodes
+                .iter()
+                .filter(|it| takes_any_pod(it))
+                .collect()),
+        };
+        let advice = "choose a node with `quorate volume restore --node NAME`";
+        let candidates = candidates.map_err(|why| invalid(format!("{why}; {advice}")))?;
+        let names = candidates.into_iter().map(|it| it.name_any());
+        let best = names
+            .filter(|it| self.is_usable(objects, it))
+            .min_by_key(|it| load(objects, claim, it));
+        best.ok_or_else(|| invalid(format!("no Ready node accepts its pods; {advice}")))
+    }
+}
+
+/// A StatefulSet creates a pod only when those before it are Ready. Until then, another member stands for it.
+fn sibling_pod<'a>(objects: &'a ClusterObjects, claim: &str) -> Option<&'a Pod> {
+    objects
+        .pods
+        .iter()
+        .find(|pod| claims_of(pod).iter().any(|it| are_siblings(it, claim)))
+}
+
+fn are_siblings(one: &str, other: &str) -> bool {
+    one.trim_end_matches(char::is_numeric) == other.trim_end_matches(char::is_numeric)
+}
+
+fn nodes_for<'a>(
+    objects: &'a ClusterObjects,
+    answers: &'a PlacementAnswers,
+    pod: &Pod,
+    is_sibling: bool,
+) -> Result<Vec<&'a Node>, String> {
+    let mut pod = pod.clone();
+    if is_sibling {
+        // Under its own name, it would free its place for the new member.
+        pod.metadata.name = Some(format!("{}-next", pod.name_any()));
+    }
+    pod.spec.get_or_insert_default().node_name = None;
+    let claims = claims_of(&pod);
+    let claims: Vec<_> = claims
+        .iter()
+        .filter_map(|it| Some(it.split_once('/')?.1.to_owned()))
+        .collect();
+    let scheduler = Scheduler::new(answers, &objects.nodes, &objects.pods, &objects.volumes);
+    scheduler
+        .map_err(|error| error.to_string())?
+        .nodes_for(&pod, "", &claims, &[])
+}
+
+fn takes_any_pod(node: &Node) -> bool {
+    let mut taints = node.spec.iter().flat_map(|it| it.taints.iter().flatten());
+    !unschedulable(node) && taints.all(|it| it.effect == "PreferNoSchedule")
+}
+
+/// The volumes of the same StatefulSet on a node, and all its volumes. Their pods may not be scheduled yet.
+fn load(objects: &ClusterObjects, claim: &str, node: &str) -> (usize, usize) {
+    let here = objects
+        .volumes
+        .iter()
+        .filter(|it| directory_of(it).is_some_and(|it| it.0 == node));
+    let claims: Vec<_> = here.filter_map(volumes::claim).collect();
+    (
+        claims.iter().filter(|it| are_siblings(it, claim)).count(),
+        claims.len(),
+    )
+}

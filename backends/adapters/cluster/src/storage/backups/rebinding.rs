@@ -1,0 +1,86 @@
+//! Replaces the PersistentVolume of a claim. A ConfigMap has the new definition while the volume does not exist.
+
+use super::{VolumeBackupClient, invalid};
+use crate::storage::binding;
+use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolume};
+use kube::ResourceExt as _;
+use quorate_hosts::JobRunner;
+use quorate_model::call::ApiError;
+use serde_json::json;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+const RECORDS: &str = "/api/v1/namespaces/kube-system/configmaps";
+const LABEL: &str = "quorate.dev/volume-restore";
+/// After a restore of etcd, the controller manager has to start and win its election.
+const BINDING_TIMEOUT: Duration = Duration::from_secs(300);
+
+impl<R: JobRunner> VolumeBackupClient<'_, R> {
+    pub(super) async fn rebind(
+        &self,
+        old: &PersistentVolume,
+        new: &PersistentVolume,
+    ) -> Result<(), ApiError> {
+        let name = format!("quorate-restore-{}", old.name_any());
+        let record = json!({
+            "apiVersion": "v1", "kind": "ConfigMap",
+            "metadata": {"name": name, "labels": {LABEL: "binding"}},
+            "data": {"volume": json!(new).to_string(), "replaces": old.uid()},
+        });
+        self.request(async |it| it.apply(RECORDS, &record).await)
+            .await?;
+        self.replace(new).await?;
+        self.request(async |it| it.delete(RECORDS, &name).await)
+            .await
+    }
+
+    /// Creates the volumes that an interrupted command has deleted.
+    pub(super) async fn finish_rebinding(&self) -> Result<(), ApiError> {
+        let records: Vec<ConfigMap> = self
+            .request(async |it| it.list(RECORDS, LABEL).await)
+            .await?;
+        for record in records {
+            let (name, data) = (record.name_any(), record.data.unwrap_or_default());
+            let new = data
+                .get("volume")
+                .and_then(|it| serde_json::from_str(it).ok());
+            let new: PersistentVolume =
+                new.ok_or_else(|| invalid(format!("the ConfigMap kube-system/{name} is invalid")))?;
+            let objects = self.objects().await?;
+            let mut claims = objects.claims.iter().flat_map(|it| &it.spec);
+            let is_claimed = claims.any(|it| it.volume_name == new.metadata.name);
+            // A volume that works may have newer data than the record's directory.
+            let current = objects
+                .volumes
+                .iter()
+                .find(|it| it.metadata.name == new.metadata.name);
+            let is_deleted = current.is_none_or(|it| {
+                it.metadata.deletion_timestamp.is_some()
+                    && it.metadata.uid.as_ref() == data.get("replaces")
+            });
+            if is_claimed && is_deleted {
+                self.replace(&new).await?;
+            }
+            self.request(async |it| it.delete(RECORDS, &name).await)
+                .await?;
+        }
+        Ok(())
+    }
+
+    async fn replace(&self, new: &PersistentVolume) -> Result<(), ApiError> {
+        let deadline = Instant::now() + BINDING_TIMEOUT;
+        while !self
+            .request(async |it| binding::replace(it, new).await)
+            .await?
+        {
+            if Instant::now() > deadline {
+                return Err(invalid(format!(
+                    "the PersistentVolume {} does not become Bound; check kube-controller-manager, and repeat the command",
+                    new.name_any()
+                )));
+            }
+            sleep(Duration::from_millis(500)).await;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,117 @@
+//! The volumes of a cluster whose etcd was restored onto new machines.
+
+use super::VolumeBackupClient;
+use super::objects::{DATABASE_LABEL, directory_of, full_name, is_ephemeral, is_provisioned};
+use super::restore::{ClaimRestore, PodStatuses, RestoredClaim};
+use crate::storage::binding;
+use crate::storage::moves::record::MoveRecord;
+use k8s_openapi::api::core::v1::PersistentVolume;
+use kube::ResourceExt as _;
+use quorate_hosts::{JobRunner, volume_backups};
+use quorate_model::call::ApiError;
+use serde::{Deserialize, Serialize};
+
+/// The claims in a restored etcd, by where their data comes from.
+#[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecoveredClaims {
+    /// Those that still have to be restored from their backups.
+    pub pending: Vec<String>,
+    /// Those of CloudNativePG, which has its own backups.
+    pub databases: Vec<String>,
+    /// Those that the nodes do not back up.
+    pub others: Vec<String>,
+}
+
+/// What a recovery has done with a claim.
+#[derive(Debug)]
+pub enum ClaimRecovery {
+    /// It has the data of its last backup.
+    Restored(Box<RestoredClaim>),
+    /// This node still has its files, which may be newer than any backup.
+    Kept(String),
+    /// The user has deleted it.
+    Deleted,
+}
+
+impl<R: JobRunner> VolumeBackupClient<'_, R> {
+    /// Makes sure that no pod starts with an empty volume when the other nodes join.
+    ///
+    /// # Errors
+    /// As for the API.
+    pub async fn prepare_recovery(&self) -> Result<RecoveredClaims, ApiError> {
+        self.finish_rebinding().await?;
+        // Both copies of a volume that was being moved are lost.
+        let moves = self.request(MoveRecord::list).await?;
+        for record in moves {
+            self.request(async |it| record.delete(it).await).await?;
+        }
+        let objects = self.objects().await?;
+        let mut claims = RecoveredClaims::default();
+        for (claim, volume) in objects.scheduled(&self.access.manifest) {
+            // The kubelet does not mount a `local` volume whose directory is missing. It may create a `hostPath`,
+            // and a new machine may come with the empty directory of a static volume.
+            let cannot_mount = is_local(volume) && is_provisioned(volume);
+            if !cannot_mount && !binding::is_fenced(volume) {
+                self.rebind(volume, &binding::fenced(&binding::definition(volume)))
+                    .await?;
+            }
+            claims.pending.push(claim);
+        }
+        for claim in objects.claims.iter().filter(|it| !is_ephemeral(it)) {
+            let name = full_name(claim);
+            if claim.labels().contains_key(DATABASE_LABEL) {
+                claims.databases.push(name);
+            } else if claim.spec.iter().any(|it| it.volume_name.is_some())
+                && !claims.pending.contains(&name)
+            {
+                claims.others.push(name);
+            }
+        }
+        Ok(claims)
+    }
+
+    /// Restores the last backup that the cluster `uid` made of a claim. It can be repeated.
+    ///
+    /// # Errors
+    /// As [`Self::restore`].
+    pub async fn recover(&self, claim: &str, uid: Option<u64>) -> Result<ClaimRecovery, ApiError> {
+        self.finish_rebinding().await?;
+        let objects = self.objects().await?;
+        let Some((volume, (node, path))) = objects
+            .volume_of(claim)
+            .and_then(|it| Some((it, directory_of(it)?)))
+        else {
+            return Ok(ClaimRecovery::Deleted);
+        };
+        let is_fenced = binding::is_fenced(volume);
+        // A pod on the first node may have filled a new `hostPath` before it was fenced.
+        if (is_local(volume) || !is_fenced)
+            && self.machine(node).is_some()
+            && !self
+                .run(node, volume_backups::find_files(path))
+                .await?
+                .is_empty()
+        {
+            if is_fenced {
+                self.rebind(
+                    volume,
+                    &binding::at(&binding::definition(volume), node, path),
+                )
+                .await?;
+            }
+            return Ok(ClaimRecovery::Kept(node.to_owned()));
+        }
+        let wanted = ClaimRestore {
+            claim,
+            backup: None,
+            uid,
+            node: None,
+        };
+        let restored = Box::pin(self.restore_in_place(&wanted, PodStatuses::FromBackup)).await?;
+        Ok(ClaimRecovery::Restored(Box::new(restored)))
+    }
+}
+
+fn is_local(volume: &PersistentVolume) -> bool {
+    volume.spec.iter().any(|it| it.local.is_some())
+}

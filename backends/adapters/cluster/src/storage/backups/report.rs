@@ -1,0 +1,84 @@
+//! What a node reports about its backups, as `backup_node.sh` writes it.
+
+use super::objects::{ClusterObjects, claim_uid};
+use quorate_manifest::manifest::Manifest;
+use quorate_model::call::ApiError;
+use serde::Deserialize;
+use std::collections::BTreeMap;
+
+/// The annotation of a Node that has its report.
+pub(super) const ANNOTATION: &str = "quorate.dev/volume-backups";
+/// The keys of a report that are not UIDs of claims.
+pub(super) const ETCD: &str = "etcd";
+pub(super) const NODE: &str = "node";
+
+pub(super) type NodeReport = BTreeMap<String, BackupRecord>;
+
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct BackupRecord {
+    /// When the last complete backup began, in seconds since 1970.
+    pub(super) time: Option<i64>,
+    pub(super) changing: bool,
+    /// Why the last attempt failed.
+    pub(super) error: Option<String>,
+}
+
+/// A report that cannot be parsed counts as a failure of its node.
+pub(super) fn parse(text: &str) -> NodeReport {
+    serde_json::from_str(text).unwrap_or_else(|_| failed("its report cannot be read".to_owned()))
+}
+
+fn failed(why: String) -> NodeReport {
+    let record = BackupRecord {
+        error: Some(why),
+        ..BackupRecord::default()
+    };
+    [(NODE.to_owned(), record)].into()
+}
+
+/// The result of a backup that the user has started.
+#[derive(Debug)]
+pub struct BackupResult {
+    /// A claim, `etcd`, or a node that has failed.
+    pub subject: String,
+    /// Whether files changed during a copy that no command had prepared.
+    pub changing: bool,
+    /// Why it failed.
+    pub error: Option<String>,
+}
+
+/// Has a result for everything that needs a backup, also if no node has mentioned it.
+pub(super) fn results(
+    manifest: &Manifest,
+    objects: &ClusterObjects,
+    outputs: Vec<(String, Result<String, ApiError>)>,
+) -> Vec<BackupResult> {
+    let result = |subject, record: BackupRecord| BackupResult {
+        subject,
+        changing: record.changing,
+        error: record.error,
+    };
+    let (mut results, mut records) = (Vec::new(), NodeReport::new());
+    for (node, output) in outputs {
+        let mut report = output.map_or_else(|error| failed(error.detail), |text| parse(&text));
+        match report.remove(NODE) {
+            // Its other records are those of earlier backups.
+            Some(failure) => results.push(result(node, failure)),
+            None => records.append(&mut report),
+        }
+    }
+    let claims = objects.scheduled(manifest);
+    let etcd = (!claims.is_empty() || records.contains_key(ETCD)).then(|| (ETCD.to_owned(), ETCD));
+    let claims = claims
+        .into_iter()
+        .map(|(claim, volume)| (claim, claim_uid(volume).unwrap_or_default()));
+    for (subject, key) in claims.chain(etcd) {
+        let record = records.remove(key).unwrap_or_else(|| BackupRecord {
+            error: Some("its node has failed or is not Ready, or it is being moved".to_owned()),
+            ..BackupRecord::default()
+        });
+        results.push(result(subject, record));
+    }
+    results
+}

@@ -1,0 +1,276 @@
+//! Restores a backup into a new directory, and only then gives that directory to a claim. No existing file is changed.
+
+use super::objects::{
+    ClusterObjects, LOCAL_PATH, PROVISIONED_BY, claim_uid, directory_of, has_running_container,
+    is_provisioned, node_of,
+};
+use super::snapshots::{ResticSnapshot, choose};
+use super::{VolumeBackupClient, invalid};
+use crate::storage::binding;
+use crate::storage::moves::record::MoveRecord;
+use crate::storage::places::HOSTNAME;
+use crate::storage::requests::ApiRequests;
+use k8s_openapi::api::core::v1::{Namespace, PersistentVolume, Pod};
+use k8s_openapi::jiff::Timestamp;
+use kube::ResourceExt as _;
+use quorate_hosts::{JobRunner, volume_backups};
+use quorate_model::call::ApiError;
+use serde_json::{Value, json};
+
+/// The default directory of local-path-provisioner.
+const VOLUMES_DIRECTORY: &str = "/opt/local-path-provisioner";
+
+/// What to restore.
+pub struct ClaimRestore<'a> {
+    /// The claim whose backup is read, as `namespace/name`.
+    pub claim: &'a str,
+    /// The beginning of a backup's ID. The default is the newest backup of the cluster `uid`.
+    pub backup: Option<&'a str>,
+    /// The UID of the cluster that made the backup.
+    pub uid: Option<u64>,
+    /// The node that gets the data, if the user has chosen one.
+    pub node: Option<&'a str>,
+}
+
+/// Which claim gets the restored data.
+#[derive(Clone, Copy)]
+pub enum RestoreTarget<'a> {
+    /// A new claim with this name, in the same namespace.
+    NewClaim(&'a str),
+    /// The claim itself.
+    InPlace,
+}
+
+/// Whether the statuses of pods say which containers are running.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum PodStatuses {
+    Current,
+    /// They may be those of the lost cluster.
+    FromBackup,
+}
+
+/// A finished restore.
+#[derive(Debug)]
+pub struct RestoredClaim {
+    /// The backup that was restored.
+    pub backup: ResticSnapshot,
+    /// The node with the restored data.
+    pub node: String,
+    /// The directory with the restored data.
+    pub path: String,
+    /// The node and the directory that the claim had before, if that node still exists.
+    pub previous: Option<(String, String)>,
+    /// The pods that the user has to recreate, because they have no controller.
+    pub bare_pods: Vec<String>,
+}
+
+impl<R: JobRunner> VolumeBackupClient<'_, R> {
+    /// Restores one claim.
+    ///
+    /// # Errors
+    /// `Invalid`: the target exists or is in use, or the backup cannot be restored. Others as for the API and machines.
+    pub async fn restore(
+        &self,
+        wanted: &ClaimRestore<'_>,
+        target: RestoreTarget<'_>,
+    ) -> Result<RestoredClaim, ApiError> {
+        match target {
+            RestoreTarget::NewClaim(name) => Box::pin(self.restore_beside(wanted, name)).await,
+            RestoreTarget::InPlace => {
+                Box::pin(self.restore_in_place(wanted, PodStatuses::Current)).await
+            }
+        }
+    }
+
+    async fn restore_beside(
+        &self,
+        wanted: &ClaimRestore<'_>,
+        name: &str,
+    ) -> Result<RestoredClaim, ApiError> {
+        let (namespace, _) = wanted.claim.split_once('/').unwrap_or_default();
+        self.request(async |it| it.get::<Namespace>("/api/v1/namespaces", namespace).await)
+            .await?;
+        let objects = self.objects().await?;
+        if objects.claim(&format!("{namespace}/{name}")).is_some() {
+            return Err(invalid(format!(
+                "the claim {namespace}/{name} already exists; choose another name with `--to NAME`"
+            )));
+        }
+        let restored = self.download(&objects, wanted).await?;
+        let (volume, claim) = new_objects(namespace, name, &restored);
+        let claims = format!("/api/v1/namespaces/{namespace}/persistentvolumeclaims");
+        self.request(async |it| it.apply("/api/v1/persistentvolumes", &volume).await)
+            .await?;
+        // If a claim of this name was bound in the meantime, the API server refuses to change its volume.
+        self.request(async |it| it.apply(&claims, &claim).await)
+            .await?;
+        Ok(restored)
+    }
+
+    pub(super) async fn restore_in_place(
+        &self,
+        wanted: &ClaimRestore<'_>,
+        statuses: PodStatuses,
+    ) -> Result<RestoredClaim, ApiError> {
+        self.finish_rebinding().await?;
+        let objects = self.objects().await?;
+        let uid = self
+            .unused_volume(&objects, wanted.claim, statuses)
+            .await?
+            .uid();
+        let mut restored = self.download(&objects, wanted).await?;
+        // The download may have taken hours.
+        let objects = self.objects().await?;
+        let left = |why: &str| {
+            invalid(format!(
+                "{why}; you can delete {} on {}",
+                restored.path, restored.node
+            ))
+        };
+        let old = self
+            .unused_volume(&objects, wanted.claim, statuses)
+            .await
+            .map_err(|it| left(&it.detail))?;
+        if old.uid() != uid {
+            return Err(left("its PersistentVolume was replaced during the restore"));
+        }
+        let new = binding::at(&binding::definition(old), &restored.node, &restored.path);
+        self.rebind(old, &new).await?;
+        let previous = directory_of(old).filter(|it| self.machine(it.0).is_some());
+        restored.previous = previous.map(|(node, path)| (node.to_owned(), path.to_owned()));
+        // A scheduled pod would keep the previous node or directory.
+        for pod in objects.pods_of(wanted.claim) {
+            let Some(node) = node_of(pod) else { continue };
+            if pod.owner_references().is_empty() {
+                restored.bare_pods.push(pod.name_any());
+            } else {
+                let grace = if self.machine(node).is_some() { 30 } else { 0 };
+                self.request(async |it| delete_unless_replaced(it, pod, grace).await)
+                    .await?;
+            }
+        }
+        Ok(restored)
+    }
+
+    /// The volume of a claim, unless a pod may be writing to it or it is being moved.
+    async fn unused_volume<'o>(
+        &self,
+        objects: &'o ClusterObjects,
+        claim: &str,
+        statuses: PodStatuses,
+    ) -> Result<&'o PersistentVolume, ApiError> {
+        let volume = objects
+            .volume_of(claim)
+            .filter(|it| directory_of(it).is_some());
+        let volume = volume.ok_or_else(|| {
+            invalid("it has no local volume; restore it as a new claim with `--to NAME`")
+        })?;
+        for pod in objects.pods_of(claim) {
+            if statuses == PodStatuses::Current
+                && has_running_container(pod)
+                && node_of(pod).is_some_and(|it| objects.has_node(it))
+            {
+                return Err(invalid(format!(
+                    "the pod {} is using it; scale its workload to zero, or run `quorate apply` first if its machine is lost",
+                    pod.name_any()
+                )));
+            }
+        }
+        let moves = self.request(MoveRecord::list).await?;
+        if let Some(record) = moves.iter().find(|it| it.has_volume(&volume.name_any())) {
+            return Err(invalid(format!(
+                "it is being moved; run `quorate apply` to finish the move, or delete the ConfigMap kube-system/{} if the data is lost",
+                record.name()
+            )));
+        }
+        Ok(volume)
+    }
+
+    async fn download(
+        &self,
+        objects: &ClusterObjects,
+        wanted: &ClaimRestore<'_>,
+    ) -> Result<RestoredClaim, ApiError> {
+        let node = match wanted.node {
+            Some(node) if self.is_usable(objects, node) => node.to_owned(),
+            Some(node) => {
+                return Err(invalid(format!(
+                    "{node} is not a Ready node of this cluster"
+                )));
+            }
+            None => self.choose_node(objects, wanted.claim).await?,
+        };
+        let volume = objects.volume_of(wanted.claim);
+        let all = self.list_on(&node, wanted.claim).await?;
+        let backup =
+            choose(&all, wanted.backup, wanted.uid, volume.and_then(claim_uid)).map_err(invalid)?;
+        // The parent of another directory may be a place in which a static provisioner discovers volumes.
+        let own = volume
+            .filter(|it| is_provisioned(it))
+            .and_then(directory_of);
+        let parent = own
+            .and_then(|it| it.1.rsplit_once('/'))
+            .map_or(VOLUMES_DIRECTORY, |it| it.0);
+        let path = format!(
+            "{parent}/restored-{}-{}",
+            backup.short_id(),
+            Timestamp::now().as_millisecond()
+        );
+        for job in volume_backups::restore_snapshot(wanted.claim, &backup.id, &path) {
+            self.run(&node, job).await?;
+        }
+        Ok(RestoredClaim {
+            backup: backup.clone(),
+            node,
+            path,
+            previous: None,
+            bare_pods: Vec::new(),
+        })
+    }
+}
+
+/// The pod of a deleted Node is garbage collected, and a StatefulSet reuses its name.
+async fn delete_unless_replaced(
+    requests: &ApiRequests,
+    pod: &Pod,
+    grace_s: u32,
+) -> Result<(), ApiError> {
+    let pods = format!(
+        "/api/v1/namespaces/{}/pods",
+        pod.namespace().unwrap_or_default()
+    );
+    match requests.find::<Pod>(&pods, &pod.name_any()).await? {
+        Some(current) if current.uid() == pod.uid() => requests.delete_pod(pod, grace_s).await,
+        _ => Ok(()),
+    }
+}
+
+/// A PersistentVolume and a claim that can bind only to each other.
+fn new_objects(namespace: &str, name: &str, restored: &RestoredClaim) -> (Value, Value) {
+    let volume_name = restored.path.rsplit('/').next();
+    let class = restored.backup.tag("class").unwrap_or_default();
+    let size = json!({"storage": restored.backup.tag("capacity")});
+    let rule = json!({"key": HOSTNAME, "operator": "In", "values": [restored.node]});
+    let mut volume = json!({
+        "apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": volume_name},
+        "spec": {
+            "accessModes": ["ReadWriteOnce"], "capacity": size, "storageClassName": class,
+            "claimRef": {"namespace": namespace, "name": name},
+            "local": {"path": restored.path},
+            "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [rule]}]}},
+        },
+    });
+    if class == "local-path" {
+        // The provisioner then deletes the directory with the claim, as for its own volumes.
+        volume["metadata"]["annotations"] = json!({PROVISIONED_BY: LOCAL_PATH, "local.path.provisioner/selected-node": restored.node});
+        volume["spec"]["persistentVolumeReclaimPolicy"] = json!("Delete");
+    }
+    let claim = json!({
+        "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"namespace": namespace, "name": name},
+        "spec": {
+            "accessModes": ["ReadWriteOnce"], "resources": {"requests": size}, "storageClassName": class,
+            "volumeName": volume_name,
+        },
+    });
+    (volume, claim)
+}

@@ -1,0 +1,101 @@
+//! restic's snapshots, and which one a restore takes.
+
+use k8s_openapi::jiff::Timestamp;
+use serde::Deserialize;
+
+/// One backup, as `restic snapshots --json` prints it.
+#[derive(Debug, Clone, Deserialize)]
+pub struct ResticSnapshot {
+    /// Its ID, in hexadecimal digits.
+    pub id: String,
+    /// When the copy began.
+    pub time: Timestamp,
+    /// The UID of the cluster. For a volume, a dot and the UID of the claim follow.
+    #[serde(default)]
+    hostname: String,
+    #[serde(default)]
+    tags: Vec<String>,
+}
+
+impl ResticSnapshot {
+    /// Parses a list, and sorts it by time.
+    ///
+    /// # Errors
+    /// If it is not such a list.
+    pub fn parse_list(json: &[u8]) -> serde_json::Result<Vec<Self>> {
+        let mut all = serde_json::from_slice::<Option<Vec<Self>>>(json)?.unwrap_or_default();
+        // An ID becomes a part of a path.
+        if all
+            .iter()
+            .any(|it| it.id.len() != 64 || !it.id.bytes().all(|it| it.is_ascii_hexdigit()))
+        {
+            return Err(serde::de::Error::custom("a snapshot has an invalid ID"));
+        }
+        all.sort_by_key(|it| it.time);
+        Ok(all)
+    }
+
+    /// The beginning of its ID, as restic shows it.
+    #[must_use]
+    pub fn short_id(&self) -> &str {
+        &self.id[..8]
+    }
+
+    /// The UID of the cluster that made it.
+    #[must_use]
+    pub fn cluster_uid(&self) -> Option<u64> {
+        u64::from_str_radix(self.hostname.split('.').next()?, 16).ok()
+    }
+
+    /// The UID that its claim had.
+    #[must_use]
+    pub fn claim_uid(&self) -> Option<&str> {
+        Some(self.hostname.split_once('.')?.1)
+    }
+
+    /// The value of its tag `NAME=VALUE`.
+    #[must_use]
+    pub fn tag(&self, name: &str) -> Option<&str> {
+        self.tags
+            .iter()
+            .find_map(|it| it.strip_prefix(name)?.strip_prefix('='))
+    }
+
+    /// Whether files changed during a copy that no command had prepared.
+    #[must_use]
+    pub fn was_changing(&self) -> bool {
+        self.tags.iter().any(|it| it == "changing")
+    }
+}
+
+/// The backup with this ID. Without one, it is the newest of this cluster and this very claim: a newer one may be of a
+/// rehearsal, and an older one of deleted data.
+pub(super) fn choose<'a>(
+    all: &'a [ResticSnapshot],
+    id: Option<&str>,
+    cluster: Option<u64>,
+    claim: Option<&str>,
+) -> Result<&'a ResticSnapshot, &'static str> {
+    if all.is_empty() {
+        return Err("the bucket has no backup of it");
+    }
+    if let Some(id) = id {
+        return match all
+            .iter()
+            .filter(|it| it.id.starts_with(id))
+            .collect::<Vec<_>>()[..]
+        {
+            [only] => Ok(only),
+            _ => Err(
+                "`--backup` must match exactly one of the IDs that `quorate volume backups` lists",
+            ),
+        };
+    }
+    let is_own = |it: &&ResticSnapshot| {
+        it.cluster_uid() == cluster && (claim.is_none() || it.claim_uid() == claim)
+    };
+    all.iter().rfind(is_own).ok_or(
+        "its backups are of another cluster, or of an earlier claim with this name; list them with \
+         `quorate volume backups`, and choose one with `quorate volume restore --backup ID`",
+    )
+}

@@ -1,0 +1,76 @@
+//! Checks that the data of a replica fits on the disk of its successor.
+//!
+//! A provisioner of directories enforces no size, and the scheduler does not know their disks. So each node that the
+//! scheduler may choose needs the space.
+
+use super::view::Databases;
+use crate::ClusterAccess;
+use crate::access::PublicAddresses;
+use crate::storage::places::Places;
+use crate::storage::volumes::directory;
+use futures_util::future::try_join_all;
+use quorate_hosts::JobRunner;
+use quorate_model::call::{ApiError, ErrorClass, VolumeUsage};
+use quorate_model::resource::ResourceId;
+use std::collections::BTreeMap;
+
+const MEASURE_SECONDS: u64 = 25;
+
+impl<R: JobRunner> ClusterAccess<R> {
+    /// Measures the replicas that would be removed from a machine next, and the disks that may get their data.
+    ///
+    /// # Errors
+    /// `Refused`: a disk lacks space, or a size is unknown. Others as for machines.
+    pub(in crate::storage) async fn check_replica_space(
+        &self,
+        databases: &Databases<'_>,
+        places: &Places<'_>,
+        machine: &ResourceId,
+        addresses: &PublicAddresses,
+    ) -> Result<(), ApiError> {
+        let chosen = databases.next_retirements(machine)?;
+        let mut directories = Vec::new();
+        for (replica, _) in chosen.iter().filter(|(it, _)| !it.disk_nodes.is_empty()) {
+            let paths = replica.volumes.iter().filter_map(|it| directory(it));
+            directories.extend(paths.map(|path| (*replica, path)));
+        }
+        if directories.is_empty() {
+            return Ok(());
+        }
+        let paths = Vec::from_iter(directories.iter().map(|(_, path)| *path)).join("\n");
+        let usage = self.volume_usage(machine, paths, MEASURE_SECONDS, addresses);
+        let mut usage = usage.await?.into_iter();
+        let mut needs = BTreeMap::<_, (Vec<&str>, VolumeUsage)>::new();
+        for (replica, path) in directories {
+            let Some(used) = usage.next().flatten() else {
+                let message = format!(
+                    "the size of {path} on {machine} cannot be measured within {MEASURE_SECONDS}s"
+                );
+                return Err(ApiError::new(ErrorClass::Refused, message));
+            };
+            for node in &replica.disk_nodes {
+                let (paths, needed) = needs.entry(node).or_default();
+                paths.push(path);
+                needed.bytes += used.bytes;
+                needed.files += used.files;
+            }
+        }
+        let checks = needs.into_iter().map(|(node, (paths, needed))| async move {
+            let problem = match places.machine(node) {
+                Some(target) => {
+                    self.lack_of_space(&target, paths.join("\n"), needed, addresses)
+                        .await?
+                }
+                None => Some("Quorate does not manage it".to_owned()),
+            };
+            problem.map_or(Ok(()), |problem| {
+                let message = format!(
+                    "the new replica may be scheduled to {node} and not fit there: {problem}; free \
+                     up space, or cordon that node"
+                );
+                Err(ApiError::new(ErrorClass::Refused, message))
+            })
+        });
+        try_join_all(checks.collect::<Vec<_>>()).await.map(drop)
+    }
+}

@@ -1,0 +1,370 @@
+//! Executes the actions of a move until it ends, has to wait, or the time of the call is over.
+
+use super::facts;
+use super::record::{MoveRecord, paths};
+use super::transfer::CopyProgress;
+use crate::ClusterAccess;
+use crate::access::PublicAddresses;
+use crate::api::{evict, is_terminating};
+use crate::storage::binding;
+use crate::storage::requests::ApiRequests;
+use k8s_openapi::api::core::v1::Pod;
+use kube::{Client, ResourceExt as _};
+use quorate_hosts::JobRunner;
+use quorate_manifest::text::bytes_text;
+use quorate_manifest::time::Span;
+use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, MovePhase, Reply, Verb};
+use quorate_model::resource::ResourceId;
+use quorate_node::{MoveAction, MoveFacts, MoveNode, MoveState, VolumeBinding};
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// A call has 60 s, and begins no action after this time.
+const CALL_TIME: Duration = Duration::from_secs(30);
+const REQUEST_TIME: Duration = Duration::from_secs(50);
+const POLL: Duration = Duration::from_millis(250);
+/// A container without a readiness probe is Ready until it crashes, so pods have to stay Ready for this long.
+const MIN_READY: Duration = Duration::from_secs(if cfg!(test) { 0 } else { 10 });
+/// How often one process stops the pods of a group for a final copy that fails.
+const MAX_FAILURES: usize = 3;
+
+struct MoveDriver<'a, R> {
+    access: &'a ClusterAccess<R>,
+    addresses: &'a PublicAddresses,
+    candidates: Vec<ResourceId>,
+    record: MoveRecord,
+    copy: Option<Result<(), String>>,
+    /// The pods no longer fit on the target, or the group has changed.
+    is_outdated: bool,
+    /// Why the final copy has failed in this call.
+    failure: Option<String>,
+    ready_since: Option<Instant>,
+    /// The response if the time of the call is over.
+    status: ApiError,
+}
+
+impl<R: JobRunner> ClusterAccess<R> {
+    /// Moves the group of a volume away from the machine of the call. [`Verb::Update`] only ends a move that has begun.
+    ///
+    /// # Errors
+    /// `Busy` or `Refused`: the call has to be repeated. `Invalid`: the move has failed.
+    pub(in crate::storage) async fn move_volumes(
+        &self,
+        client: &Client,
+        call: &Call,
+        volume: &str,
+    ) -> CallResult {
+        let (requests, deadline) = (
+            ApiRequests::new(client, REQUEST_TIME),
+            Instant::now() + CALL_TIME,
+        );
+        let (machine, candidates) = (
+            call.target.machine(),
+            Vec::from_iter(call.peers.keys().cloned()),
+        );
+        let records = MoveRecord::list(&requests).await?;
+        let record = match records.into_iter().find(|it| it.has_volume(volume)) {
+            Some(record) => record,
+            None if call.verb == Verb::Update => return Ok(Reply::Done),
+            None => {
+                let Some(survey) = Box::pin(self.survey_group(&requests, &machine, volume)).await?
+                else {
+                    return Ok(Reply::Done);
+                };
+                let record =
+                    Box::pin(self.prepare_move(survey, &candidates, &call.addresses)).await?;
+                record
+                    .store(&ApiRequests::new(client, REQUEST_TIME))
+                    .await?;
+                record
+            }
+        };
+        let mut driver = MoveDriver {
+            access: self,
+            addresses: &call.addresses,
+            candidates,
+            status: status(&record, ErrorClass::Busy, "the copy begins"),
+            record,
+            copy: None,
+            is_outdated: false,
+            failure: None,
+            ready_since: None,
+        };
+        while Instant::now() < deadline || driver.must_continue() {
+            if let Some(reply) =
+                Box::pin(driver.step(&ApiRequests::new(client, REQUEST_TIME), call.verb)).await?
+            {
+                return Ok(reply);
+            }
+        }
+        Err(driver.status)
+    }
+}
+
+impl<R: JobRunner> MoveDriver<'_, R> {
+    /// Whether the next call would have to repeat work, or pods are about to start again.
+    fn must_continue(&self) -> bool {
+        self.copy.is_some() || self.failure.is_some() || self.ready_since.is_some()
+    }
+
+    async fn step(
+        &mut self,
+        requests: &ApiRequests,
+        verb: Verb,
+    ) -> Result<Option<Reply>, ApiError> {
+        let consent = &self.access.manifest.spec.volumes;
+        let Some((mut facts, pods)) =
+            facts::read(requests, &self.record, &self.candidates, consent).await?
+        else {
+            return self.finish(requests).await.map(Some);
+        };
+        facts.copy.clone_from(&self.copy);
+        facts.is_feasible &= !self.is_outdated;
+        if let Some(why) = self
+            .failure
+            .as_ref()
+            .filter(|_| facts.binding == Some(VolumeBinding::Source))
+        {
+            return Err(status(
+                &self.record,
+                ErrorClass::Invalid,
+                &format!("{why}; the pods run on the old node again"),
+            ));
+        }
+        let ready_since = self.ready_since.take();
+        match self.record.state.next_action(&facts) {
+            MoveAction::Record(state) => Box::pin(self.enter(requests, state)).await?,
+            MoveAction::RollBack(state, why) => {
+                let group = self.record.view().id();
+                self.access
+                    .volume_memory
+                    .lock()
+                    .failures
+                    .entry(group)
+                    .or_default()
+                    .push(why.clone());
+                self.failure = Some(why);
+                Box::pin(self.enter(requests, state)).await?;
+            }
+            MoveAction::Bind(binding) => self.bind(requests, binding).await?,
+            MoveAction::Copy => self.copy().await,
+            MoveAction::Evict => self.evict(requests, &pods).await?,
+            MoveAction::Cancel => return self.cancel(requests, &facts, verb).await.map(Some),
+            MoveAction::Return => Box::pin(self.begin_return(requests)).await?,
+            MoveAction::Finish => {
+                let since = *self
+                    .ready_since
+                    .insert(ready_since.unwrap_or_else(Instant::now));
+                if since.elapsed() >= MIN_READY {
+                    return self.finish(requests).await.map(Some);
+                }
+                sleep(POLL * 2).await;
+            }
+            MoveAction::Wait(why) => return Err(status(&self.record, ErrorClass::Busy, &why)),
+            MoveAction::Fail(why) => return Err(status(&self.record, ErrorClass::Invalid, &why)),
+        }
+        Ok(None)
+    }
+
+    async fn enter(&mut self, requests: &ApiRequests, state: MoveState) -> Result<(), ApiError> {
+        if state.phase == MovePhase::Stopping && !self.confirm_group(requests).await? {
+            self.is_outdated = true;
+            return Ok(());
+        }
+        (self.record.state, self.copy) = (state, None);
+        (self.status.made_progress, self.status.retry_after) = (true, None);
+        self.record.store(requests).await
+    }
+
+    /// The first copy can take hours, so this checks again that the pods can run on the target.
+    async fn confirm_group(&mut self, requests: &ApiRequests) -> Result<bool, ApiError> {
+        let group = self.record.view();
+        let failures = self
+            .access
+            .volume_memory
+            .lock()
+            .failures
+            .get(&group.id())
+            .cloned();
+        if let Some(last) = failures.unwrap_or_default().get(MAX_FAILURES - 1) {
+            let why = format!(
+                "{last}; after {MAX_FAILURES} attempts, this process does not stop the pods again"
+            );
+            return Err(status(&self.record, ErrorClass::Invalid, &why));
+        }
+        let survey = self
+            .access
+            .survey_group(requests, &group.machine, &group.volumes[0])
+            .await?;
+        let Some(survey) = survey.filter(|it| it.group.volumes == group.volumes) else {
+            return Ok(false);
+        };
+        self.record.volumes = survey.volumes;
+        self.record
+            .controllers
+            .retain(|it| !survey.controllers.contains(it));
+        self.record.controllers.extend(survey.controllers);
+        Ok(survey
+            .group
+            .placement
+            .is_ok_and(|it| it.nodes.contains(&self.record.target.machine)))
+    }
+
+    async fn bind(
+        &mut self,
+        requests: &ApiRequests,
+        binding: VolumeBinding,
+    ) -> Result<(), ApiError> {
+        for _ in 0..20 {
+            let mut is_bound = true;
+            for volume in self.record.volumes_for(binding) {
+                is_bound &= binding::replace(requests, &volume).await?;
+            }
+            if is_bound {
+                return Ok(());
+            }
+            sleep(POLL / 2).await;
+        }
+        Err(status(
+            &self.record,
+            ErrorClass::Busy,
+            "Kubernetes has not bound the claims yet",
+        ))
+    }
+
+    async fn copy(&mut self) {
+        match self.access.copy_volumes(&self.record, self.addresses).await {
+            Ok(CopyProgress::Done) => self.copy = Some(Ok(())),
+            Err(error) => self.copy = Some(Err(error.detail)),
+            Ok(CopyProgress::Running(bytes)) => {
+                let is_first = self.record.state.phase == MovePhase::Copying;
+                let text = if is_first {
+                    format!(
+                        "{} of {} copied",
+                        bytes_text(bytes),
+                        bytes_text(self.record.view().bytes())
+                    )
+                } else {
+                    "the pods are stopped, and the last changes are being copied".to_owned()
+                };
+                // rsync fails by itself if its connection stalls.
+                self.status = ApiError {
+                    made_progress: true,
+                    retry_after: is_first.then_some(Span::ZERO),
+                    ..status(&self.record, ErrorClass::Busy, &text)
+                };
+            }
+        }
+    }
+
+    async fn evict(&mut self, requests: &ApiRequests, pods: &[Pod]) -> Result<(), ApiError> {
+        for pod in pods {
+            self.status = status(
+                &self.record,
+                ErrorClass::Busy,
+                &format!("the pod {} is terminating", pod.name_any()),
+            );
+            if is_terminating(pod) {
+                continue;
+            }
+            if facts::is_exempt_from_budgets(&self.record, pod) {
+                let grace = pod
+                    .spec
+                    .as_ref()
+                    .and_then(|it| it.termination_grace_period_seconds);
+                requests
+                    .delete_pod(pod, grace.unwrap_or(30).max(1) as u32)
+                    .await?;
+            } else {
+                evict(&requests.client, pod, "policy/v1", false).await?;
+            }
+        }
+        sleep(POLL).await;
+        Ok(())
+    }
+
+    async fn begin_return(&mut self, requests: &ApiRequests) -> Result<(), ApiError> {
+        let (access, record) = (self.access, &self.record);
+        let volumes = record.view().volumes;
+        let survey = access
+            .survey_group(requests, &record.target.machine, &volumes[0])
+            .await?;
+        let Some(survey) = survey.filter(|it| it.group.volumes == volumes) else {
+            return Err(status(
+                record,
+                ErrorClass::Busy,
+                "the volumes cannot move back until their pods exist",
+            ));
+        };
+        let source = std::slice::from_ref(&record.source.machine);
+        let mut back = access.prepare_move(survey, source, self.addresses).await?;
+        access.end_transfer(record, false, self.addresses).await;
+        back.state.is_return = true;
+        back.controllers.clone_from(&record.controllers);
+        back.undoes = Some(Box::new(record.clone()));
+        self.record = back;
+        self.record.store(requests).await
+    }
+
+    async fn cancel(&self, requests: &ApiRequests, facts: &MoveFacts, verb: Verb) -> CallResult {
+        let record = &self.record;
+        // The record goes first: its next reader would take a half-deleted copy for a finished one.
+        match &record.undoes {
+            Some(earlier) => earlier.store(requests).await?,
+            None => record.delete(requests).await?,
+        }
+        let discards = facts.source == MoveNode::Ready;
+        let is_removed = self
+            .access
+            .end_transfer(record, discards, self.addresses)
+            .await
+            && discards;
+        let left =
+            (!is_removed).then(|| leftover(record, "an incomplete copy", VolumeBinding::Target));
+        if verb == Verb::Update && record.undoes.is_none() {
+            return Ok(Reply::Done.with_notes(Vec::from_iter(left)));
+        }
+        let why = "the move is canceled, because a node is not Ready or the pods can no longer run on the target";
+        let text = Vec::from_iter([why.to_owned()].into_iter().chain(left)).join("; ");
+        Err(status(record, ErrorClass::Busy, &text))
+    }
+
+    async fn finish(&self, requests: &ApiRequests) -> CallResult {
+        self.access
+            .end_transfer(&self.record, false, self.addresses)
+            .await;
+        self.record.delete(requests).await?;
+        let source_stays = self.candidates.contains(&self.record.source.machine);
+        let kept = source_stays
+            .then_some(&self.record)
+            .into_iter()
+            .chain(self.record.undoes.as_deref());
+        let notes = kept.map(|record| leftover(record, "an earlier copy", VolumeBinding::Source));
+        Ok(Reply::Done.with_notes(notes.collect()))
+    }
+}
+
+fn leftover(record: &MoveRecord, what: &str, side: VolumeBinding) -> String {
+    let end = if side == VolumeBinding::Source {
+        &record.source
+    } else {
+        &record.target
+    };
+    let directories = paths(&record.volumes_for(side)).replace('\n', ", ");
+    format!(
+        "{what} of {} stays on {} until you delete {directories}",
+        record.view().names(),
+        end.machine
+    )
+}
+
+fn status(record: &MoveRecord, class: ErrorClass, text: &str) -> ApiError {
+    ApiError::new(
+        class,
+        format!(
+            "moving {} to {}: {text}",
+            record.view().names(),
+            record.target.machine
+        ),
+    )
+}

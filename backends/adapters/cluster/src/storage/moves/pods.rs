@@ -1,0 +1,119 @@
+//! The pods of a volume group: whether they may be stopped, and whether they run again.
+
+use crate::api::{has_ended, is_evictable, is_ready, is_terminating};
+use crate::storage::databases::pods::problem;
+use crate::storage::requests::ApiRequests;
+use crate::storage::volumes::{claims_of, controller, lasting_claims_of};
+use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use kube::ResourceExt as _;
+use quorate_model::call::ApiError;
+use serde_json::Value;
+use std::collections::BTreeSet;
+
+/// The namespace of a group's claims. None for a released volume.
+pub(super) fn namespace(claims: &BTreeSet<String>) -> Option<&str> {
+    claims.first()?.split('/').next()
+}
+
+/// The pods that use one of these claims and have not ended.
+pub(super) fn users<'a>(pods: &'a [Pod], claims: &BTreeSet<String>) -> Vec<&'a Pod> {
+    let namespace = namespace(claims);
+    let pods = pods
+        .iter()
+        .filter(|it| it.metadata.namespace.as_deref() == namespace && !has_ended(it));
+    pods.filter(|pod| claims_of(pod).iter().any(|it| claims.contains(it)))
+        .collect()
+}
+
+pub(super) fn is_scheduled(pod: &Pod) -> bool {
+    pod.spec.as_ref().is_some_and(|it| it.node_name.is_some())
+}
+
+/// Why a pod would not come back with these claims on another node.
+pub(super) fn reason_not_to_evict(pod: &Pod, claims: &BTreeSet<String>) -> Option<String> {
+    let why = match controller(pod) {
+        _ if !lasting_claims_of(pod).iter().any(|it| claims.contains(it)) => {
+            "has it as an ephemeral volume, which is deleted with the pod"
+        }
+        None => "has no controller that would create it again, so delete it first",
+        Some(owner) if owner.kind == "Job" => "belongs to a Job, which has to finish first",
+        Some(_) if !is_evictable(pod) => {
+            "is a DaemonSet pod or a static pod, which cannot leave its node"
+        }
+        Some(_) => return None,
+    };
+    Some(format!("the pod {} {why}", pod.name_any()))
+}
+
+/// The other pods of the controller of `pod`, without the `own` ones.
+fn siblings<'a>(pod: &Pod, own: &[&Pod], all: &'a [Pod]) -> impl Iterator<Item = &'a Pod> {
+    let owner = controller(pod);
+    let is_own = |other: &Pod| own.iter().any(|it| it.metadata.name == other.metadata.name);
+    all.iter().filter(move |it| {
+        owner.is_some() && controller(it) == owner && !has_ended(it) && !is_own(it)
+    })
+}
+
+/// Whether a workload has no pod besides these.
+pub(super) fn stops_workload(own: &[&Pod], all: &[Pod]) -> bool {
+    own.iter()
+        .any(|pod| siblings(pod, own, all).next().is_none())
+}
+
+/// A workload without a PodDisruptionBudget could lose its quorum if a second member stopped.
+pub(super) fn unready_sibling<'a>(own: &[&Pod], all: &'a [Pod]) -> Option<&'a Pod> {
+    let serving = own.iter().filter(|pod| is_ready(pod));
+    let mut others = serving.flat_map(|pod| siblings(pod, own, all));
+    others.find(|it| !is_ready(it) || is_terminating(it))
+}
+
+/// The spec of a ReplicaSet or StatefulSet. It is null for other kinds, and None if the object was deleted.
+pub(super) async fn spec_of(
+    requests: &ApiRequests,
+    namespace: &str,
+    owner: &OwnerReference,
+) -> Result<Option<Value>, ApiError> {
+    if owner.api_version != "apps/v1" {
+        return Ok(Some(Value::Null));
+    }
+    let collection = format!(
+        "/apis/apps/v1/namespaces/{namespace}/{}s",
+        owner.kind.to_lowercase()
+    );
+    let object: Option<Value> = requests.find(&collection, &owner.name).await?;
+    Ok(object.map(|mut it| it["spec"].take()))
+}
+
+/// Why the pods of these claims are not Ready. No pod is expected of a controller that was deleted or scaled down.
+pub(super) async fn not_ready(
+    requests: &ApiRequests,
+    claims: &BTreeSet<String>,
+    controllers: &[OwnerReference],
+    all: &[Pod],
+) -> Result<Option<String>, ApiError> {
+    let own = users(all, claims);
+    if let Some(pod) = own.iter().find(|it| !is_ready(it) || is_terminating(it)) {
+        return Ok(
+            problem(pod).or_else(|| Some(format!("the pod {} is terminating", pod.name_any())))
+        );
+    }
+    for owner in controllers {
+        let is_owned = |pod: &Pod| {
+            controller(pod).is_some_and(|it| (&it.kind, &it.name) == (&owner.kind, &owner.name))
+                && !has_ended(pod)
+        };
+        if own.iter().any(|pod| is_owned(pod)) {
+            continue;
+        }
+        let count = all.iter().filter(|pod| is_owned(pod)).count() as u64;
+        let spec = spec_of(requests, namespace(claims).unwrap_or_default(), owner).await?;
+        if spec.is_some_and(|it| it["replicas"].as_u64().is_none_or(|wanted| wanted > count)) {
+            return Ok(Some(format!(
+                "the {} {} has not created its pod yet",
+                owner.kind, owner.name
+            )));
+        }
+    }
+    Ok(None)
+}

@@ -1,0 +1,228 @@
+//! Moves of the volume of the pod `db` from worker 1. The tests do the work of Kubernetes' controllers.
+
+use super::*;
+use quorate_fake_cluster::{FakeMachines, serve_machines};
+use quorate_model::mesh::{MeshKey, MeshPeer};
+use std::sync::Arc;
+
+const VOLUME: &str = "/api/v1/persistentvolumes/pv-db";
+const CLAIM: &str = "/api/v1/namespaces/default/persistentvolumeclaims/db";
+const POD: &str = "/api/v1/namespaces/default/pods/db";
+const SET: &str = "/apis/apps/v1/namespaces/default/statefulsets/db";
+const HOSTNAME: &str = places::HOSTNAME;
+const ROOM: &str = "9000000 100";
+
+async fn lab(free: &str, may_interrupt: &str) -> Lab {
+    let output = [
+        ("measure local volumes", "2000000 10"),
+        ("measure free disk space", free),
+        ("install a package", ""),
+        ("receive local volumes", "7460 secret"),
+        ("send local volumes", "done"),
+        ("flush local volumes", ""),
+    ];
+    let output = output.map(|(title, text)| (title, text.to_owned())).into();
+    let (api, hosts) = serve_machines(FakeMachines {
+        output,
+        ..FakeMachines::default()
+    })
+    .await;
+    let mut manifest = Manifest::clone(&manifest());
+    manifest.spec.volumes.may_interrupt = vec![may_interrupt.to_owned()];
+    let lab = Lab::with_nodes(api, ClusterAccess::new(hosts, Arc::new(manifest)));
+    for number in 1..=4 {
+        let fields = json!({"metadata": {"labels": {HOSTNAME: node(number)}}, "status": {"allocatable": {"pods": "9"}}});
+        lab.edit(&node_path(number), fields);
+    }
+    add_volume(&lab, "db", "/volumes/db");
+    lab.api.put(
+        CLAIM,
+        json!({"metadata": {"name": "db"}, "status": {"phase": "Bound"}}),
+    );
+    lab.api.put(SET, json!({"metadata": {"name": "db"}, "spec": {"replicas": 1, "selector": {}, "template": {}}}));
+    add_pod(&lab, "db", 1, "True");
+    lab
+}
+
+fn add_volume(lab: &Lab, name: &str, path: &str) {
+    let term =
+        json!({"matchExpressions": [{"key": HOSTNAME, "operator": "In", "values": [node(1)]}]});
+    lab.volume(name, "Bound", json!({"local": {"path": path}, "nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}}));
+}
+
+fn add_pod(lab: &Lab, name: &str, number: u32, ready: &str) {
+    let owner = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "db", "uid": "set", "controller": true});
+    let fields = json!({
+        "metadata": {"ownerReferences": [owner]},
+        "spec": {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": name}}]},
+        "status": {"conditions": [{"type": "Ready", "status": ready}]},
+    });
+    lab.api.pod(name, &node(number), fields);
+}
+
+/// Makes one call that may move the volume to this worker. Returns why it has not succeeded.
+async fn move_to(lab: &Lab, target: u32) -> String {
+    let mut call = call(Verb::Evacuate, &worker(1), &[control_plane(1)]);
+    (call.target, call.kind) = (worker(1).volume("pv-db"), Kind::StorageNode);
+    let peer = MeshPeer {
+        machine: worker(target),
+        key: MeshKey([0; 32]),
+        address: std::net::Ipv4Addr::LOCALHOST,
+        port: 1,
+        underlay: String::new(),
+        dial_out: false,
+        public: None,
+        private: None,
+        pods: None,
+    };
+    call.peers = [peer].into_iter().collect();
+    let bind = async {
+        loop {
+            if lab.api.get(VOLUME).is_some() {
+                lab.edit(VOLUME, json!({"status": {"phase": "Bound"}}));
+            }
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    tokio::select! {
+        result = lab.access.change_storage_node(&call) => result.err().map_or_else(String::new, |it| it.detail),
+        never = bind => never,
+    }
+}
+
+#[tokio::test]
+async fn both_copies_are_protected_until_the_pod_is_ready_and_the_claim_is_never_deleted() {
+    let lab = lab(ROOM, "default/db").await;
+    let why = move_to(&lab, 2).await;
+    assert!(
+        why.contains("has not created its pod yet; the previous copy stays"),
+        "{why}"
+    );
+    // The orchestrator can be killed between the deletion and the creation of a PersistentVolume.
+    lab.remove(VOLUME);
+    assert_eq!(
+        volume_replicas_of(&lab.data().await, "pv-db"),
+        ["1:Good", "2:Good"]
+    );
+    add_pod(&lab, "db", 2, "True");
+    assert_eq!(move_to(&lab, 2).await, "");
+    assert_eq!(volume_replicas_of(&lab.data().await, "pv-db"), ["2:Good"]);
+    assert!(lab.api.get(CLAIM).is_some());
+}
+
+#[tokio::test]
+async fn a_pod_is_not_stopped_without_space_consent_budget_or_ready_siblings() {
+    let cases: [(&str, &str, Change, &str); 6] = [
+        ("1000000 100", "default/db", |_| {}, "can spare 1 MiB"),
+        ("9000000 5", "default/db", |_| {}, "can spare 5 inodes"),
+        (ROOM, "default/other", |_| {}, "spec.volumes.mayInterrupt"),
+        (
+            ROOM,
+            "default/db",
+            |lab| lab.api.store.lock().unwrap().guarded.push("db".to_owned()),
+            "db-pdb",
+        ),
+        (
+            ROOM,
+            "",
+            |lab| add_pod(lab, "second", 3, "False"),
+            "second of the same workload",
+        ),
+        (
+            ROOM,
+            "default/db",
+            |lab| {
+                lab.edit(
+                    SET,
+                    json!({"spec": {"template": {"spec": {"nodeName": "a", "containers": []}}}}),
+                )
+            },
+            "nodeName",
+        ),
+    ];
+    for (free, consent, change, expected) in cases {
+        let lab = lab(free, consent).await;
+        change(&lab);
+        let before = [POD, VOLUME].map(|path| lab.api.get(path));
+        let why = move_to(&lab, 2).await;
+        assert!(why.contains(expected), "{why}");
+        assert_eq!([POD, VOLUME].map(|path| lab.api.get(path)), before);
+    }
+}
+
+#[tokio::test]
+async fn a_volume_that_cannot_move_says_why() {
+    let cases: [(Change, &str); 4] = [
+        (
+            |lab| lab.edit(POD, json!({"metadata": {"ownerReferences": null}})),
+            "has no controller",
+        ),
+        (
+            |lab| lab.edit(VOLUME, json!({"spec": {"volumeMode": "Block"}})),
+            "is not a `local` or",
+        ),
+        (
+            |lab| add_volume(lab, "logs", "/volumes/db/logs"),
+            "shares its directory with pv-logs",
+        ),
+        (
+            |lab| {
+                lab.edit(
+                    VOLUME,
+                    json!({"metadata": {"annotations": {"meta.helm.sh/release-name": "db"}}}),
+                )
+            },
+            "managed by Helm",
+        ),
+    ];
+    for (change, expected) in cases {
+        let lab = lab(ROOM, "").await;
+        change(&lab);
+        let why = lab
+            .data()
+            .await
+            .volume_groups
+            .remove(0)
+            .placement
+            .unwrap_err();
+        assert!(why.contains(expected), "{why}");
+    }
+}
+
+#[tokio::test]
+async fn the_volumes_of_a_pod_move_together_and_so_do_unused_ones() {
+    let lab = lab(ROOM, "").await;
+    for name in ["idle-a", "idle-b", "wal"] {
+        add_volume(&lab, name, &format!("/volumes/{name}"));
+    }
+    let volumes =
+        ["db", "wal"].map(|it| json!({"name": it, "persistentVolumeClaim": {"claimName": it}}));
+    lab.edit(POD, json!({"spec": {"volumes": volumes}}));
+    let groups = lab.data().await.volume_groups;
+    let groups = Vec::from_iter(
+        groups
+            .iter()
+            .map(|it| format!("{} {}", it.volumes.join("+"), it.interrupts)),
+    );
+    assert_eq!(groups, ["pv-db+pv-wal true", "pv-idle-a+pv-idle-b false"]);
+}
+
+#[test]
+#[ignore = "needs root and rsync"]
+fn rsync_copies_changes_that_keep_size_and_time_and_detects_a_writer() {
+    let run = |arguments: &[&str]| {
+        let mut command = std::process::Command::new("unshare");
+        command.args(["--mount", "--net", "--pid", "--fork", "--mount-proc"]);
+        command
+            .args(arguments)
+            .current_dir(env!("CARGO_MANIFEST_DIR"))
+            .output()
+    };
+    if !run(&["rsync", "--version"]).is_ok_and(|it| it.status.success()) {
+        return quorate_testing::skip("needs root and rsync");
+    }
+    let directory = tempfile::tempdir().unwrap();
+    let script = "src/storage/tests/volume_transfer.sh";
+    let output = run(&["bash", script, directory.path().to_str().unwrap()]).unwrap();
+    assert!(output.status.success(), "{output:?}");
+}

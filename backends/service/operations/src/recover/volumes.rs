@@ -1,0 +1,99 @@
+//! The part of a recovery that gives claims their data back.
+
+use super::error::RecoverError;
+use super::{RECOVER_COMMAND, RecoveryProgress};
+use crate::context::ClusterContext;
+use crate::error::OperationError;
+use crate::messages::Messages;
+use crate::observe;
+use crate::volumes::{describe, with_client};
+use quorate_cluster::{ClaimRecovery, RecoveredClaims};
+use quorate_model::call::Verb;
+use quorate_model::resource::Kind;
+use quorate_reconcile::engine::Mode;
+use std::path::Path;
+
+/// Finds the claims in the restored etcd, and keeps their pods from starting. Returns none without volume backups.
+pub(super) fn prepare(context: &ClusterContext) -> Result<Option<RecoveredClaims>, OperationError> {
+    if context.manifest.spec.volume_backups.is_none() {
+        return Ok(None);
+    }
+    let store = context.lock_state(RECOVER_COMMAND)?;
+    with_client(context, &store, async |client, _| {
+        Ok(Some(client.prepare_recovery().await?))
+    })
+}
+
+pub(super) fn have_all_workers_joined(context: &ClusterContext) -> Result<bool, OperationError> {
+    let (engine, _) = observe::observe(context)?;
+    let plan = engine.preview(Mode::Apply)?.plan;
+    let is_observed = engine
+        .observation()
+        .is_some_and(|it| it.cluster().is_some());
+    Ok(is_observed
+        && !plan
+            .steps
+            .iter()
+            .any(|it| (it.verb, it.kind) == (Verb::Create, Kind::Worker)))
+}
+
+/// Restores the pending claims. One that fails stays pending, and does not stop the others.
+pub(super) fn restore(
+    context: &ClusterContext,
+    dir: &Path,
+    progress: &mut RecoveryProgress,
+) -> Result<(), OperationError> {
+    let messages = context.messages;
+    messages.write("\nRestoring the volumes:\n");
+    let store = context.lock_state(RECOVER_COMMAND)?;
+    let pending = progress.pending_claims().to_vec();
+    with_client(context, &store, async |client, _| {
+        for claim in pending {
+            store.check_lock()?;
+            match client.recover(&claim, progress.uid).await {
+                Ok(ClaimRecovery::Restored(restored)) => describe(messages, &claim, &restored),
+                Ok(ClaimRecovery::Kept(node)) => messages.line(&format!(
+                    "{claim} keeps the data that is already on {node}."
+                )),
+                Ok(ClaimRecovery::Deleted) => messages.line(&format!(
+                    "{claim} no longer has a local volume, and was skipped."
+                )),
+                Err(error) => {
+                    messages.error(&format!("{claim} was not restored: {}", error.detail));
+                    continue;
+                }
+            }
+            progress
+                .claims
+                .get_or_insert_default()
+                .pending
+                .retain(|it| *it != claim);
+            progress
+                .save(dir)
+                .map_err(|error| RecoverError::File(dir.to_owned(), error))?;
+        }
+        Ok(())
+    })
+}
+
+/// Names the claims that have no data, and fails if one of them should have it.
+pub(super) fn conclude(messages: Messages, claims: &RecoveredClaims) -> Result<(), RecoverError> {
+    if !claims.databases.is_empty() {
+        messages.line(&format!(
+            "warning: these claims of CloudNativePG were not restored: {}. Recreate each Cluster from its own \
+             backups; see docs/guides/backups.md",
+            claims.databases.join(", ")
+        ));
+    }
+    if !claims.others.is_empty() {
+        messages.line(&format!(
+            "warning: these claims are not part of the volume backups, and were not restored: {}. To get an empty \
+             volume, delete a claim and its pod",
+            claims.others.join(", ")
+        ));
+    }
+    if claims.pending.is_empty() {
+        return Ok(());
+    }
+    Err(RecoverError::Volumes(claims.pending.clone()))
+}

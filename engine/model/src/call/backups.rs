@@ -1,0 +1,46 @@
+//! Which claims would lose their data with one machine, and how their backups are doing.
+
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The state of volume backups. Claims are given as `namespace/name`.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct BackupsView {
+    /// The claims that `spec.volumeBackups` applies to.
+    pub scheduled: BTreeSet<String>,
+    /// The claims that have neither a replica nor a recent backup.
+    pub unprotected: BTreeMap<String, BackupGap>,
+    /// The claims whose files changed during their last backup, which no command had prepared.
+    pub changing: BTreeSet<String>,
+    /// Why the last attempt failed, for a claim, a node or `etcd`.
+    pub failures: BTreeMap<String, String>,
+    /// Whether volumes have recent backups, but etcd, which a recovery also needs, has none.
+    pub lacks_etcd: bool,
+}
+
+impl BackupsView {
+    /// Whether it says nothing.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+/// Why a claim has no recent backup.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum BackupGap {
+    /// The manifest has no `spec.volumeBackups`.
+    NotConfigured,
+    /// No node reports a backup.
+    Missing,
+    /// Its last backup is too old.
+    Outdated,
+    /// Its volume is not a directory on one named node.
+    Unsupported,
+    /// It belongs to CloudNativePG, which has no recent completed Backup of it.
+    Database,
+    /// It belongs to CloudNativePG, whose Backups cannot be read.
+    Unknown,
+}

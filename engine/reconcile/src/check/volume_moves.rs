@@ -1,0 +1,51 @@
+//! The check of volume moves: one at a time, to machines that stay, and before their machine is removed.
+
+use super::PlanCheck;
+
+impl PlanCheck<'_> {
+    pub(super) fn volume_moves(&mut self) {
+        let steps = || self.plan.steps.iter().enumerate();
+        let (mut last, mut problems) = (None, Vec::new());
+        for (at, step) in steps().filter(|(_, it)| it.resource.moved_volume().is_some()) {
+            let title = step.title();
+            if last
+                .replace(at)
+                .is_some_and(|earlier| !self.requires(at, earlier))
+            {
+                problems.push((
+                    at,
+                    format!("{title} does not wait for the previous volume move"),
+                ));
+            }
+            let Some(planned) = self.plan.volume_move(&step.resource) else {
+                problems.push((at, format!("{title} has no target nodes")));
+                continue;
+            };
+            let group = &planned.group;
+            if group.moving.is_some() {
+                continue;
+            }
+            if group.interrupts && !group.may_interrupt(&self.plan.consent) {
+                problems.push((at, format!("{title} interrupts a workload without consent")));
+            }
+            for (removal, other) in steps().filter(|(_, it)| it.removes_machine()) {
+                let machine = other.resource.machine();
+                if machine == group.machine && !self.requires(removal, at) {
+                    problems.push((
+                        removal,
+                        format!("{} does not wait for {title}", other.title()),
+                    ));
+                }
+                if planned.candidates.contains(&machine) && self.creation(&machine).is_none() {
+                    problems.push((
+                        at,
+                        format!("{title} may move data to {machine}, which is removed"),
+                    ));
+                }
+            }
+        }
+        for (at, text) in problems {
+            self.report(at, text);
+        }
+    }
+}

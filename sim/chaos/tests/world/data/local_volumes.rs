@@ -1,0 +1,64 @@
+//! Local volumes that no database replicates move with their pods.
+
+use super::{LOCAL, cluster, count, play, replaced};
+use quorate_manifest::manifest::Manifest;
+
+const MOVED: &str = "has moved to";
+
+fn with_pods(replicas: u32) -> Manifest {
+    let mut manifest = cluster(&[LOCAL[0]]);
+    for workload in &mut manifest.spec.workloads {
+        if let Some(data) = &mut workload.data {
+            (data.size.0, workload.replicas) = (1 << 30, replicas);
+        }
+    }
+    manifest
+}
+
+/// A phase in which all workers are replaced.
+fn replacement(changes: &str, faults: &str) -> String {
+    format!(
+        "{{name: p, for: 2h, until: converged, changes: [{{replace: [workers]}}, {changes}], faults: [{faults}]}}"
+    )
+}
+
+#[test]
+fn each_volume_moves_once_when_all_workers_are_replaced() {
+    let run = play(with_pods(3), &replacement("", ""), &replaced(3));
+    assert_eq!(count(&run, MOVED), 3);
+}
+
+#[test]
+fn the_only_pod_of_a_workload_moves_only_with_consent() {
+    let mut manifest = with_pods(1);
+    let blocked = "{name: p, for: 30m, changes: [{replace: [workers]}]}";
+    let run = play(manifest.clone(), blocked, &replaced(2));
+    assert_eq!((count(&run, MOVED), count(&run, "create workers/")), (0, 2));
+    manifest.spec.volumes.may_interrupt = vec!["default/*".to_owned()];
+    let run = play(manifest, &replacement("", ""), &replaced(3));
+    assert_eq!(count(&run, MOVED), 1);
+}
+
+#[test]
+fn moves_continue_when_the_orchestrator_is_killed_again_and_again() {
+    let kills = (0..40).map(|it| {
+        format!(
+            "{{do: orchestrator.crash, at: {}s, for: 2s}}",
+            200 + 11 * it
+        )
+    });
+    let faults = kills.collect::<Vec<_>>().join(", ");
+    let run = play(with_pods(3), &replacement("", &faults), &replaced(3));
+    assert_eq!(count(&run, MOVED), 3);
+}
+
+#[test]
+fn a_replacement_can_be_taken_back_at_any_time() {
+    let mut returns = 0;
+    for at in (120..300).step_by(9) {
+        let revert = format!("{{at: {at}s, apply: m}}");
+        let run = play(with_pods(2), &replacement(&revert, ""), "");
+        returns += usize::from(count(&run, MOVED) > 1 && count(&run, "delete workers/1") == 0);
+    }
+    assert!(returns > 0, "no run has moved a volume back");
+}

@@ -1,0 +1,61 @@
+//! Who hosts the bucket of the backups, and what fails together with it.
+
+use crate::design::Design;
+use quorate_manifest::manifest::{Manifest, Provider, ProviderKind, Role, VolumeBackups};
+use quorate_model::domains::DomainKind;
+use std::collections::BTreeSet;
+
+/// The domains of the vendors' S3 endpoints.
+const ENDPOINTS: [(&str, ProviderKind); 8] = [
+    (".amazonaws.com", ProviderKind::Aws),
+    (".cloud.ovh.net", ProviderKind::Ovh),
+    (".digitaloceanspaces.com", ProviderKind::Digitalocean),
+    (".exo.io", ProviderKind::Exoscale),
+    (".googleapis.com", ProviderKind::Gcp),
+    (".oraclecloud.com", ProviderKind::Oci),
+    (".r2.cloudflarestorage.com", ProviderKind::Cloudflare),
+    (".your-objectstorage.com", ProviderKind::Hetzner),
+];
+
+pub(super) struct Bucket<'a> {
+    pub(super) kind: ProviderKind,
+    pub(super) region: Option<String>,
+    /// The provider that the manifest names, and all accounts at the vendor of the endpoint.
+    providers: Vec<&'a Provider>,
+}
+
+impl<'a> Bucket<'a> {
+    /// None if neither the manifest nor the endpoint says who hosts it.
+    pub(super) fn of(manifest: &'a Manifest, settings: &VolumeBackups) -> Option<Self> {
+        let location = settings.location(&manifest.metadata.name)?;
+        let host = location.repositories.split('/').nth(2)?.split(':').next()?;
+        let vendor = ENDPOINTS.iter().find(|(domain, _)| host.ends_with(domain));
+        let vendor = vendor.map(|(_, kind)| *kind);
+        let providers = manifest.spec.providers.iter();
+        let hosts = providers
+            .filter(|it| Some(it.kind) == vendor || Some(&it.name) == settings.provider.as_ref());
+        Some(Self {
+            kind: vendor.or_else(|| Some(hosts.clone().next()?.kind))?,
+            region: location.region,
+            providers: hosts.collect(),
+        })
+    }
+
+    /// Any worker node can get a local volume, whether the manifest lists its workload or not.
+    pub(super) fn fails_with(&self, design: &Design) -> BTreeSet<String> {
+        let shared = design.domains.iter().filter(|domain| {
+            let has_provider = |provider: &&Provider| match domain.kind {
+                DomainKind::Group => provider.failure_groups.contains(&domain.name),
+                DomainKind::Provider => provider.name == domain.name,
+                _ => false,
+            };
+            self.providers.iter().any(has_provider)
+                && design
+                    .nodes_with_role(Role::Worker)
+                    .any(|it| domain.nodes.contains(&it))
+        });
+        shared
+            .map(|it| format!("{} {}", it.kind.word(), it.name))
+            .collect()
+    }
+}
