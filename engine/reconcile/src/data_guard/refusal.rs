@@ -70,7 +70,7 @@ impl DataRefusal {
             Self::Unread(_) => {
                 format!("{self}; to discard the data, add {name} to spec.volumes.mayLose")
             }
-            Self::LastReplica(_) | Self::Unmoved(_) | Self::AwaitsMove(_) => format!(
+            Self::LastReplica(_) | Self::Unmoved(_) => format!(
                 "{self}; to discard the data, add {name} or the PersistentVolumeClaims to \
                  spec.volumes.mayLose"
             ),
@@ -88,7 +88,7 @@ impl DataRefusal {
                 "{self}; to accept the risk, add {name} to spec.volumes.mayInterrupt for a \
                  drain, or to mayLose for its removal"
             ),
-            Self::Rebuilding(_) => self.to_string(),
+            Self::Rebuilding(_) | Self::AwaitsMove(_) => self.to_string(),
         }
     }
 }

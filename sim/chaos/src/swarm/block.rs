@@ -105,18 +105,18 @@ mod tests {
     #[test]
     fn runs_that_reach_something_new_are_varied_in_their_own_world() {
         let (nothing, new) = (BTreeSet::new(), BTreeSet::from([Sometimes::QuorumLost]));
-        let mut block = SwarmBlock::new(14, &SwarmCorpus::default());
+        let mut block = SwarmBlock::new(16, &SwarmCorpus::default());
         let mut seeds = Vec::new();
         for _ in 0..RUNS_PER_BLOCK {
             let (run, seed) = block.next_run();
-            assert_eq!(run, 225 + seeds.len() as u64);
+            assert_eq!(run, 257 + seeds.len() as u64);
             // The third run reaches a new state.
             let reached = if seeds.len() < 2 { &nothing } else { &new };
             block.learn(&seed, reached);
             seeds.push(seed.to_string());
         }
-        assert_eq!(seeds[..4], ["15.225", "15.226", "15.227", "15.228"]);
-        assert_eq!(seeds[6..8], ["15.227.231", "15.227.232"]);
+        assert_eq!(seeds[..4], ["17.257", "17.258", "17.259", "17.260"]);
+        assert_eq!(seeds[6..8], ["17.259.263", "17.259.264"]);
     }
 
     #[test]

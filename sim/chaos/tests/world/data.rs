@@ -116,11 +116,10 @@ fn hanging_worker_is_restarted_and_not_replaced() {
 }
 
 #[test]
-fn workers_with_local_volumes_are_held_unless_the_manifest_gives_their_data_up() {
+fn local_volumes_are_moved_unless_the_manifest_gives_their_data_up() {
     let phases = "{name: p, for: 30m, changes: [{replace: [workers]}]}";
-    // Two pods: the third worker has no volume.
     let mut manifest = cluster(&LOCAL[..1]);
-    play(manifest.clone(), phases, &replaced(1));
+    play(manifest.clone(), phases, &replaced(3));
     manifest.spec.volumes.may_lose = vec!["default/data-orders-1".to_owned()];
     // Only replicas elsewhere keep the data of a volume that is given up.
     let mut database = cluster(&LOCAL);

@@ -131,7 +131,8 @@ impl SimKube {
                 self.delete_pod(g, id);
             }
         }
-        self.workload_mut(workload).volumes[slot as usize].node = None;
+        let volume = &mut self.workload_mut(workload).volumes[slot as usize];
+        (volume.node, volume.is_fenced) = (None, false);
         self.work.schedule = true;
         self.queue_follow_ups(g);
     }
@@ -165,6 +166,8 @@ impl SimKube {
         slot: u32,
         machine: EndpointId,
     ) -> bool {
+        // No new pod is scheduled with a claim that is terminating.
+        self.workload_mut(workload).volumes[slot as usize].is_fenced = true;
         let is_deleted = self.delete_claim(g, workload, slot);
         if is_deleted {
             let node = self

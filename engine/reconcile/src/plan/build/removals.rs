@@ -56,6 +56,9 @@ impl PlanBuilder<'_> {
                 self.remove_machine(&how, &machine, &mut earlier);
             }
         }
+        for (machine, why) in std::mem::take(&mut self.moves.blocked) {
+            self.draft.block(&machine, why);
+        }
     }
 
     /// All machines that are no longer desired. Those whose data are given up come first, so that no copy is

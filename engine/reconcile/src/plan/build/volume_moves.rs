@@ -16,6 +16,8 @@ use quorate_model::resource::{Kind, ResourceId};
 #[derive(Default)]
 pub(super) struct MovePlan {
     pub(super) moves: Vec<PlannedMove>,
+    /// New machines that are not created. The plan lists them after the old ones, which have the cause.
+    pub(super) blocked: Vec<(ResourceId, String)>,
     last: Option<StepRef>,
 }
 
@@ -111,7 +113,7 @@ impl<'a> PlanBuilder<'a> {
         });
         for (old, new) in &unusable {
             let why = format!("will be created once {old}, which it replaces, can be removed");
-            self.draft.block(new, why.clone());
+            self.moves.blocked.push((new.clone(), why.clone()));
             self.conditions
                 .insert(new.clone(), MachineCondition::Held(why));
         }

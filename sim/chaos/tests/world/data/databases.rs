@@ -74,7 +74,7 @@ fn old_manifest_gives_the_old_volume_back_while_the_successor_catches_up() {
         let scenario = format!(
             "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m, phases: [
                 {{name: p, for: {}s, {replace}}},
-                {{name: q, for: 1h, until: converged, changes: [{{apply: m}}], faults: [{{do: orchestrator.crash}}]}}],
+                {{name: q, for: 1h, until: converged, changes: [{{apply: m}}], faults: [{{do: orchestrator.crash, for: 1s}}]}}],
               expect: [{{measure: lost-volumes, atMost: 0}}, {{measure: lost-writes, of: orders, atMost: 0}}]}}",
             removed_at + delay
         );
@@ -121,7 +121,9 @@ fn cause_of_an_unfinished_move_is_the_blocked_workers_and_not_a_short_wait() {
             "expect": [{"measure": "lost-volumes", "atMost": 0}],
         });
         let scenario = serde_json::from_value(scenario).expect("a scenario");
-        let manifests = BTreeMap::from([("m".to_owned(), cluster(&LOCAL[..1]))]);
+        // The only pod of a workload does not move without consent.
+        let single = cluster(&[LOCAL[0], ("replicas: 2\n", "replicas: 1\n")]);
+        let manifests = BTreeMap::from([("m".to_owned(), single)]);
         PreparedScenario::new(scenario, &manifests).run(1)
     };
     let after_wait = leave_within("1h");

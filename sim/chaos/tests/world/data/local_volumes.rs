@@ -55,10 +55,16 @@ fn moves_continue_when_the_orchestrator_is_killed_again_and_again() {
 #[test]
 fn a_replacement_can_be_taken_back_at_any_time() {
     let mut returns = 0;
-    for at in (120..300).step_by(9) {
+    for at in (180..230).step_by(3) {
         let revert = format!("{{at: {at}s, apply: m}}");
-        let run = play(with_pods(2), &replacement(&revert, ""), "");
-        returns += usize::from(count(&run, MOVED) > 1 && count(&run, "delete workers/1") == 0);
+        let stop = format!("{{do: orchestrator.crash, at: {at}s, for: 1s}}");
+        let run = play(with_pods(2), &replacement(&revert, &stop), "");
+        // Only the first machines have the numbers 1 to 3, and this one was never replaced.
+        let has_returned = |number| {
+            count(&run, &format!("{MOVED} workers/{number}")) > 0
+                && count(&run, &format!("create workers/{number}")) == 0
+        };
+        returns += usize::from((1..=3).any(has_returned));
     }
     assert!(returns > 0, "no run has moved a volume back");
 }

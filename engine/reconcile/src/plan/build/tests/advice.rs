@@ -145,7 +145,15 @@ fn advice_on_data_helps() {
         |it| *it = with_other_machines(it),
         |it| it.spec.volumes.may_lose = vec!["w/1".to_owned()],
     );
-    assert_helps(&old, &built(&old), gives_up);
+    let mut observed = built(&old);
+    break_machine(&mut observed, "w/1", Some(MachineState::Running));
+    assert_helps(&old, &observed, gives_up);
+    let moves: (&str, Edit, Edit) = (
+        "add the PersistentVolumeClaims to spec.volumes.mayInterrupt",
+        |it| *it = with_other_machines(it),
+        |it| it.spec.volumes.may_interrupt = vec!["default/data-db-0".to_owned()],
+    );
+    assert_helps(&old, &built(&old), moves);
 
     let old = with_database();
     let mut observed = built(&old);

@@ -122,7 +122,10 @@ fn assert_data_survive(plan: &Plan, observed: &Observation, seed: u64) -> bool {
             VolumeSystem::Local => is_replica.then_some(WaitCondition::Replicated),
             _ => Some(WaitCondition::Evacuated),
         };
-        let waits = |step: &Step| until.is_some() && step.until == until;
+        let waits = |step: &Step| match until {
+            Some(_) => step.until == until,
+            None => step.moves_volumes() && step.resource.moved_volume() == Some(&volume.name),
+        };
         let moves = good().any(|copy| has_step(&copy.machine, &waits));
         let is_told = crate::data_guard::describe_volume(volume)
             .iter()
