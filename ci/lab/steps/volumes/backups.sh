@@ -14,11 +14,12 @@ backups_refused() {
   ! output=$("${@:2}") && says "$1" echo "$output"
 }
 
-# The commands are those of the guide. They also copy the files by which the lab recognizes a complete volume.
+# The commands are those of the guide. They also link the files by which the lab recognizes a complete volume, because a
+# copy by BusyBox would lose their extended attributes.
 backups_enabled() {
   local patch
   patch=$(jq --null-input '{spec: {template: {metadata: {annotations: {
-    "quorate.dev/backup-before": "rm -rf /data/backup && pg_basebackup --checkpoint fast --pgdata /data/backup/postgres && cp -a /data/tree /data/inventory /data/backup && chmod 777 /data/backup",
+    "quorate.dev/backup-before": "rm -rf /data/backup && pg_basebackup --checkpoint fast --pgdata /data/backup/postgres && cp -al /data/tree /data/inventory /data/backup && chmod 777 /data/backup",
     "quorate.dev/backup-directory": "backup", "quorate.dev/backup-after": "[\"rm\", \"-rf\", \"/data/backup\"]"}}}}}')
   store_start && admin patch deployment postgres --patch "$patch" && admin rollout status deployment postgres && workloads_ready || return
   edit_manifest --arg to "s3://backups/lab?endpoint=$AWS_ENDPOINT_URL" \
