@@ -118,7 +118,7 @@ ENTRIES = [
     lab("volumes-moves", "calibration blocked leave kills back", 20, "Local volumes move with their pods, and lose no write",
         key_checks="rsync|pause|quorum|killed"),
     lab("volumes-retirement", "retirement", 8, "A retired replica's volume stays until its successor is ready"),
-    lab("volumes-backups", "cnpg backups", 15, "Applications return from a bucket after all machines are lost"),
+    lab("volumes-backups", "cnpg backups lost recovery", 25, "Applications return from a bucket after all machines are lost"),
     lab("operators-failover", "avoid failover", 30, "PostgreSQL fails over in time, and loses no write", arguments="1.36 1.36"),
     lab("operators-degraded", "degraded", 10, "PostgreSQL's primary leaves a degraded provider", arguments="1.36 1.36",
         variables="COMPACT=yes"),
