@@ -122,7 +122,7 @@ ENTRIES = [
     lab("operators-failover", "avoid failover", 30, "PostgreSQL fails over in time, and loses no write", arguments="1.36 1.36"),
     lab("operators-degraded", "degraded", 10, "PostgreSQL's primary leaves a degraded provider", arguments="1.36 1.36",
         variables="COMPACT=yes"),
-    lab("operators-changes", "taint types upgrade leave rejoin", 45, "PostgreSQL keeps writing while its nodes change",
+    lab("operators-changes", "taint back types upgrade leave rejoin", 50, "PostgreSQL keeps writing while its nodes change",
         arguments="1.35 1.36"),
     lab("clouds", "", 8, "A cluster at three simulated clouds survives the loss of one", code=CLOUDS),
     lab("clouds-standbys", "", 12, "Standbys take over from each other", arguments="standbys", selection="standbys", code=CLOUDS),

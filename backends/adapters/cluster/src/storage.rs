@@ -40,6 +40,7 @@ use quorate_model::call::{
 use quorate_model::resource::ResourceId;
 use quorate_node::node_name;
 use requests::ApiRequests;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The limit for all requests of an observation, which has 15 s with the search for a control plane.
@@ -53,6 +54,7 @@ pub(crate) struct StorageAnswers {
     databases: DatabaseAnswers,
     database_backups: DatabaseBackups,
     moves: MoveAnswers,
+    restoring: BTreeSet<String>,
     /// None if it is not installed.
     longhorn: Result<Option<Longhorn>, ApiError>,
     ceph: Result<Vec<Ceph>, ApiError>,
@@ -72,8 +74,9 @@ pub(crate) async fn read(client: &Client) -> Result<StorageAnswers, ApiError> {
         )?;
         Ok::<_, ApiError>((volumes, databases, moves))
     };
-    let (volumes, longhorn, ceph) = tokio::join!(
+    let (volumes, restoring, longhorn, ceph) = tokio::join!(
         Box::pin(local),
+        Box::pin(backups::rebinding::restoring(&requests)),
         Box::pin(Longhorn::read(&requests)),
         Box::pin(Ceph::read(&requests)),
     );
@@ -84,6 +87,7 @@ pub(crate) async fn read(client: &Client) -> Result<StorageAnswers, ApiError> {
         volumes,
         databases,
         moves,
+        restoring: restoring?,
         longhorn,
         ceph,
     })
@@ -148,6 +152,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         let of_databases = &responses.database_backups;
         view.backups =
             backups::view::view(&self.manifest, &view, nodes, pods, volumes, of_databases);
+        view.backups.restoring.clone_from(&responses.restoring);
         view
     }
 

@@ -15,6 +15,7 @@ const BACKUP_VOLUME: &str = include_str!("../scripts/backup_volume.sh");
 const BACKUP_ETCD: &str = include_str!("../scripts/backup_etcd.sh");
 const BACKUP_NODE: &str = include_str!("../scripts/backup_node.sh");
 const RESTORE_VOLUME: &str = include_str!("../scripts/restore_volume.sh");
+const KUBELET_CONNECTION: &str = include_str!("../scripts/kubelet_connection.sh");
 const RUN_NOW: &str = "check_prepared\nload_backup_settings\nsh \"$backup_home/backup.sh\" now";
 const HAS_FILES: &str =
     "check_prepared\n[ ! -d \"$Q_PATH\" ] || ls -A \"$Q_PATH/\" | grep -vx lost+found | head -n 1";
@@ -51,6 +52,15 @@ pub(crate) fn volumes_password(password: &str) -> String {
 #[must_use]
 pub fn back_up_now() -> MachineJob<'static> {
     MachineJob::changing("back up the volumes", &[RESTIC, RUN_NOW], TRANSFER_LIMIT)
+}
+
+/// Connects the kubelet to the API server, or disconnects it so that it starts only static pods.
+#[must_use]
+pub fn connect_kubelet(is_connected: bool) -> MachineJob<'static> {
+    MachineJob::changing("configure the kubelet", &[KUBELET_CONNECTION], crate::LIMIT).with(
+        "Q_CONNECTED",
+        if is_connected { "yes" } else { "no" }.to_owned(),
+    )
 }
 
 /// Prints something if a directory exists and has files.

@@ -109,13 +109,18 @@ pub fn recover(
                 restored: false,
                 from_volume_backups: options.identity.is_none(),
                 claims: None,
+                disconnected: Vec::new(),
             }
         }
     };
     if !progress.restored {
         restore_data(context, options, steps, &dir, &mut progress, founded)?;
     }
-    context.messages.write("\nJoining the other machines:\n");
+    context.messages.write(if progress.pending_claims().is_empty() {
+        "\nJoining the other machines:\n"
+    } else {
+        "\nJoining the other machines. The plan lists their volumes as lost, and this command restores them next:\n"
+    });
     join_and_restore_volumes(context, steps, &dir, &mut progress)?;
     if let Some(claims) = &progress.claims {
         volumes::conclude(context.messages, claims)?;
@@ -182,6 +187,9 @@ fn restore_data(
         steps.create_first_node(authorities)?;
     }
     let under_way = RestoreProgress::under_way(dir).map_err(unusable)?.is_some();
+    if !under_way {
+        volumes::disconnect_kubelets(context, dir, progress)?;
+    }
     steps.restore(&RestoreOptions {
         // One that is under way knows its snapshot.
         snapshot: (!under_way).then_some(snapshot.path),
@@ -189,7 +197,7 @@ fn restore_data(
         encryption_keys: keys,
         ..RestoreOptions::default()
     })?;
-    progress.claims = volumes::prepare(context)?;
+    volumes::prepare(context, progress)?;
     progress.restored = true;
     progress.save(dir).map_err(unusable)?;
     Ok(())

@@ -51,6 +51,8 @@ pub enum OperationKind {
     Addon,
     /// The move of local volumes to another node.
     VolumeMove,
+    /// `quorate volume restore --in-place`.
+    VolumeRestore,
 }
 
 /// An operation that is running, has failed or was interrupted.

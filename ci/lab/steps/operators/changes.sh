@@ -55,6 +55,37 @@ step_leave() {
   check "nothing is left to do" within 60 nothing_to_do
 }
 
+step_back() {
+  local target=$CLUSTER-w-d-1
+  check "the database is healthy" database_with "$SETTINGS" || return
+  change IN_D=
+  check "provider d gets a worker" applied || return
+  check "its pods cannot reach PostgreSQL" on "$target" \
+    "echo 'table inet lab_clone { chain c { type filter hook forward priority 0; tcp dport 5432 drop; }; }' | nft -f -" || return
+  check "a replica cannot be cloned there, and returns to provider a as the guide says" under_writes back replica_returns "$target"
+  change IN_D='# '
+  check "provider d is removed again" applied
+  check "nothing is left to do" within 60 nothing_to_do
+}
+
+# instance_on NODE: prints the instance that has a pod there.
+instance_on() {
+  admin get pods --selector cnpg.io/instanceName --field-selector "spec.nodeName=$1" \
+    --output 'jsonpath={.items[0].metadata.labels.cnpg\.io/instanceName}'
+}
+
+# replica_returns NODE: the node on which its successor fails.
+replica_returns() {
+  local instance
+  change IN_A='# '
+  ! APPLY_SECONDS=60 applied && within 60 instance_on "$1" && instance=$(instance_on "$1") \
+    && says 'is retained on' "$QUORATE" status "$LAB/machines.yaml" --state "$STATE" \
+    && says 'Retain +Released' admin get persistentvolumes || return 1
+  change IN_A=
+  admin cordon "$1" && admin delete persistentvolumeclaims,jobs,pods --selector "cnpg.io/instanceName=$instance" \
+    && applied && database_recovers && instance_on "$CLUSTER-w-a-1" && applied && ! admin get persistentvolumes | grep Retain
+}
+
 step_rejoin() {
   check "the database is healthy" database_with "$SETTINGS" || return
   check "the Node of a replica is deleted: its worker joins again, with its volume" under_writes rejoin replica_rejoins

@@ -109,13 +109,40 @@ backups_everything_lost() {
 
 backups_wrong_password() { BACKUP_PASSWORD=not-the-password-of-the-lab backups_refused 'wrong password' backups_recover && [ -z "$(machines)" ]; }
 
+# The kubelet of the first node runs while etcd is restored, and would create this directory.
+backups_host_path_create() {
+  admin apply --filename - <<END || return
+apiVersion: v1
+kind: PersistentVolume
+metadata: { name: pinned }
+spec:
+  accessModes: [ReadWriteOnce]
+  capacity: { storage: 100Gi }
+  storageClassName: local-path
+  claimRef: { namespace: default, name: pinned-data }
+  hostPath: { path: /opt/pinned, type: DirectoryOrCreate }
+  nodeAffinity:
+    required: { nodeSelectorTerms: [{ matchExpressions: [{ key: kubernetes.io/hostname, operator: In, values: [$ADMIN_NODE] }] }] }
+END
+  file_server pinned --set nodes.operator=NotIn --set "nodes.values={none}" \
+    && admin patch deployment pinned --patch '{"spec": {"template": {"spec": {"tolerations": [{"operator": "Exists"}]}}}}'
+}
+
+# backups_of_host_path COMMAND...
+backups_of_host_path() {
+  local WORKLOADS=(pinned) CLAIMS=(pinned-data)
+  "$@" && starts_complete
+}
+
 step_recovery() {
   check "backups are enabled" backups_enabled || return
+  check "a pod has a hostPath volume on the control plane node" backups_of_host_path first_start backups_host_path_create || return
   check "a backup while clients write" backups_made_under_load || return
   check "all machines and the state are deleted, and the manifest has another provider" backups_everything_lost || return
   check "with a wrong password, recover creates no machine" backups_wrong_password
   check "one recover restores the cluster and its volumes" backups_recover || return
   check "the applications have the checksums and rows of the last backup" backups_data_is_back || return
+  check "the pod on the control plane node has started only with its data" backups_of_host_path workloads_ready
   check "the recovered cluster makes backups" backups_command backup
   check "nothing is left to do" nothing_to_do
 }

@@ -17,6 +17,9 @@ pub struct BackupsView {
     pub failures: BTreeMap<String, String>,
     /// Whether volumes have recent backups, but etcd, which a recovery also needs, has none.
     pub lacks_etcd: bool,
+    /// The claims whose PersistentVolume a restore is replacing.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub restoring: BTreeSet<String>,
 }
 
 impl BackupsView {

@@ -86,7 +86,7 @@ pub struct VolumeView {
 /// Whether the names have that of the volume, or those of all its claims.
 #[must_use]
 pub fn names_volume(names: &[String], volume: &VolumeView) -> bool {
-    let is_named = |claim: &String| super::consent::names_claim(names, claim);
+    let is_named = |claim: &String| quorate_manifest::manifest::names_claim(names, claim);
     names.contains(&volume.name)
         || (!volume.claims.is_empty() && volume.claims.iter().all(is_named))
 }

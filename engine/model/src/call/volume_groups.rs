@@ -1,8 +1,9 @@
 //! Local volumes that move to another node together, and how far such a move has come.
 
-use super::consent::{names_claim, names_machine};
+use super::consent::names_machine;
 use crate::resource::ResourceId;
 use quorate_manifest::manifest::VolumeConsent;
+use quorate_manifest::manifest::names_claim;
 use quorate_manifest::text::list_names;
 use quorate_manifest::time::Span;
 use serde::{Deserialize, Serialize};

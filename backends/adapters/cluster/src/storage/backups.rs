@@ -4,7 +4,7 @@
 
 mod objects;
 mod placement;
-mod rebinding;
+pub(super) mod rebinding;
 mod recovery;
 mod report;
 mod restore;

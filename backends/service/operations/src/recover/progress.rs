@@ -22,6 +22,9 @@ pub(crate) struct RecoveryProgress {
     /// The claims in the restored etcd, if the manifest has volume backups.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) claims: Option<RecoveredClaims>,
+    /// The nodes whose kubelets may be disconnected from the API server.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) disconnected: Vec<String>,
 }
 
 impl RecoveryProgress {

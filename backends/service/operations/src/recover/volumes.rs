@@ -13,14 +13,45 @@ use quorate_model::resource::Kind;
 use quorate_reconcile::engine::Mode;
 use std::path::Path;
 
-/// Finds the claims in the restored etcd, and keeps their pods from starting. Returns none without volume backups.
-pub(super) fn prepare(context: &ClusterContext) -> Result<Option<RecoveredClaims>, OperationError> {
+/// Keeps the first node from starting the pods in the restored etcd before their volumes are fenced.
+pub(super) fn disconnect_kubelets(
+    context: &ClusterContext,
+    dir: &Path,
+    progress: &mut RecoveryProgress,
+) -> Result<(), OperationError> {
     if context.manifest.spec.volume_backups.is_none() {
-        return Ok(None);
+        return Ok(());
     }
     let store = context.lock_state(RECOVER_COMMAND)?;
     with_client(context, &store, async |client, _| {
-        Ok(Some(client.prepare_recovery().await?))
+        if progress.disconnected.is_empty() {
+            progress.disconnected = client.control_plane_nodes().await?;
+            progress
+                .save(dir)
+                .map_err(|error| RecoverError::File(dir.to_owned(), error))?;
+        }
+        Ok(client
+            .connect_kubelets(&progress.disconnected, false)
+            .await?)
+    })
+}
+
+/// Finds the claims in the restored etcd, keeps their pods from starting, and connects the kubelets again.
+pub(super) fn prepare(
+    context: &ClusterContext,
+    progress: &mut RecoveryProgress,
+) -> Result<(), OperationError> {
+    if context.manifest.spec.volume_backups.is_none() && progress.disconnected.is_empty() {
+        return Ok(());
+    }
+    let store = context.lock_state(RECOVER_COMMAND)?;
+    with_client(context, &store, async |client, _| {
+        progress.claims = Some(client.prepare_recovery().await?);
+        client
+            .connect_kubelets(&progress.disconnected, true)
+            .await?;
+        progress.disconnected.clear();
+        Ok(())
     })
 }
 

@@ -1,6 +1,6 @@
 //! The unfinished operations that an observation shows.
 
-use super::OperationKind::{Addon, CaRotation, CertificateRenewal, VolumeMove};
+use super::OperationKind::{Addon, CaRotation, CertificateRenewal, VolumeMove, VolumeRestore};
 use super::{CommandLine, UnfinishedOperation};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::list_names;
@@ -33,8 +33,21 @@ pub fn observed(
         .cluster()
         .into_iter()
         .flat_map(|it| &it.data.volume_groups);
+    let claims = seen
+        .cluster()
+        .into_iter()
+        .flat_map(|it| &it.data.backups.restoring);
+    let restores = claims.map(|claim| {
+        let what = format!("the restore of {claim}, which may have no PersistentVolume");
+        UnfinishedOperation::new(
+            VolumeRestore,
+            what,
+            format!("{} {claim} --in-place", command("volume restore")),
+        )
+    });
     groups
         .filter_map(|group| volume_move(group, command))
+        .chain(restores)
         .chain(rotation)
         .chain(renewals)
         .chain(addons(seen, manifest, command))

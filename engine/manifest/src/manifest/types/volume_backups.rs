@@ -98,13 +98,15 @@ impl VolumeBackups {
     }
 }
 
-/// Whether a list has a claim, or a prefix of it that is followed by `*`.
+/// Whether a list has a claim. A `*` at the end of an entry stands for the rest of a name, never for a namespace.
 #[must_use]
 pub fn names_claim(entries: &[String], claim: &str) -> bool {
-    entries.iter().any(|entry| match entry.strip_suffix('*') {
-        Some(prefix) => claim.starts_with(prefix),
-        None => entry == claim,
-    })
+    entries.iter().any(
+        |entry| match entry.strip_suffix('*').filter(|it| it.contains('/')) {
+            Some(prefix) => claim.starts_with(prefix),
+            None => entry == claim,
+        },
+    )
 }
 
 fn is_word(text: &str, punctuation: &str) -> bool {

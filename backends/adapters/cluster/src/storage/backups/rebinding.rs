@@ -1,12 +1,14 @@
 //! Replaces the PersistentVolume of a claim. A ConfigMap has the new definition while the volume does not exist.
 
 use super::{VolumeBackupClient, invalid};
-use crate::storage::binding;
+use crate::storage::requests::ApiRequests;
+use crate::storage::{binding, volumes};
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolume};
 use kube::ResourceExt as _;
 use quorate_hosts::JobRunner;
 use quorate_model::call::ApiError;
 use serde_json::json;
+use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
@@ -14,6 +16,28 @@ const RECORDS: &str = "/api/v1/namespaces/kube-system/configmaps";
 const LABEL: &str = "quorate.dev/volume-restore";
 /// After a restore of etcd, the controller manager has to start and win its election.
 const BINDING_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// The claims whose PersistentVolume is being replaced.
+pub(in crate::storage) async fn restoring(
+    requests: &ApiRequests,
+) -> Result<BTreeSet<String>, ApiError> {
+    let records: Vec<ConfigMap> = requests.list(RECORDS, LABEL).await?;
+    let claims = records
+        .iter()
+        .map(|it| Ok(volumes::reserved_for(&new_volume(it)?)));
+    claims.filter_map(Result::transpose).collect()
+}
+
+fn new_volume(record: &ConfigMap) -> Result<PersistentVolume, ApiError> {
+    let text = record.data.as_ref().and_then(|it| it.get("volume"));
+    let volume = text.and_then(|it| serde_json::from_str(it).ok());
+    volume.ok_or_else(|| {
+        invalid(format!(
+            "the ConfigMap kube-system/{} is invalid",
+            record.name_any()
+        ))
+    })
+}
 
 impl<R: JobRunner> VolumeBackupClient<'_, R> {
     pub(super) async fn rebind(
@@ -40,12 +64,8 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
             .request(async |it| it.list(RECORDS, LABEL).await)
             .await?;
         for record in records {
+            let new = new_volume(&record)?;
             let (name, data) = (record.name_any(), record.data.unwrap_or_default());
-            let new = data
-                .get("volume")
-                .and_then(|it| serde_json::from_str(it).ok());
-            let new: PersistentVolume =
-                new.ok_or_else(|| invalid(format!("the ConfigMap kube-system/{name} is invalid")))?;
             let objects = self.objects().await?;
             let mut claims = objects.claims.iter().flat_map(|it| &it.spec);
             let is_claimed = claims.any(|it| it.volume_name == new.metadata.name);

@@ -3,6 +3,7 @@
 use super::VolumeBackupClient;
 use super::objects::{DATABASE_LABEL, directory_of, full_name, is_ephemeral, is_provisioned};
 use super::restore::{ClaimRestore, PodStatuses, RestoredClaim};
+use crate::api::is_control_plane;
 use crate::storage::binding;
 use crate::storage::moves::record::MoveRecord;
 use k8s_openapi::api::core::v1::PersistentVolume;
@@ -34,7 +35,36 @@ pub enum ClaimRecovery {
 }
 
 impl<R: JobRunner> VolumeBackupClient<'_, R> {
-    /// Makes sure that no pod starts with an empty volume when the other nodes join.
+    /// The control plane nodes that have a machine.
+    ///
+    /// # Errors
+    /// As for the API.
+    pub async fn control_plane_nodes(&self) -> Result<Vec<String>, ApiError> {
+        let nodes = self.objects().await?.nodes;
+        let names = nodes
+            .iter()
+            .filter(|it| is_control_plane(it))
+            .map(|it| it.name_any());
+        Ok(names.filter(|it| self.machine(it).is_some()).collect())
+    }
+
+    /// Connects the kubelets of these nodes to the API server, or disconnects them.
+    ///
+    /// # Errors
+    /// As for machines.
+    pub async fn connect_kubelets(
+        &self,
+        nodes: &[String],
+        is_connected: bool,
+    ) -> Result<(), ApiError> {
+        for node in nodes {
+            self.run(node, volume_backups::connect_kubelet(is_connected))
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Makes sure that no pod starts with an empty volume when kubelets connect.
     ///
     /// # Errors
     /// As for the API.
@@ -83,16 +113,13 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
         else {
             return Ok(ClaimRecovery::Deleted);
         };
-        let is_fenced = binding::is_fenced(volume);
-        // A pod on the first node may have filled a new `hostPath` before it was fenced.
-        if (is_local(volume) || !is_fenced)
-            && self.machine(node).is_some()
+        if self.machine(node).is_some()
             && !self
                 .run(node, volume_backups::find_files(path))
                 .await?
                 .is_empty()
         {
-            if is_fenced {
+            if binding::is_fenced(volume) {
                 self.rebind(
                     volume,
                     &binding::at(&binding::definition(volume), node, path),

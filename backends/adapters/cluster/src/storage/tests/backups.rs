@@ -235,6 +235,10 @@ async fn interrupted_restore_is_finished_only_if_it_has_deleted_the_volume() {
         if is_deleted {
             lab.remove(VOLUME);
         }
+        assert_eq!(
+            Vec::from_iter(lab.data().await.backups.restoring),
+            ["default/db"]
+        );
         client(&lab).recover("default/db", Some(7)).await.unwrap();
         assert_eq!(volumes::directory(&volume(&lab)), Some(expected));
         assert!(lab.api.get(path).is_none());

@@ -111,6 +111,33 @@ async fn both_copies_are_protected_until_the_pod_is_ready_and_the_claim_is_never
 }
 
 #[tokio::test]
+async fn a_move_continues_from_a_record_in_the_released_format() {
+    let lab = lab(ROOM, "default/db").await;
+    let end =
+        |number| json!({"machine": worker(number), "nodeUid": null, "meshAddress": "10.88.0.4"});
+    let record = json!({
+        "id": 17, "state": {"phase": "binding", "round": 1, "isReturn": false}, "source": end(1), "target": end(2),
+        "volumes": [lab.api.get(VOLUME)], "claims": ["default/db"], "capacity": 9, "usage": {"bytes": 2, "files": 1},
+        "controllers": [], "undoes": null,
+    });
+    let path = "/api/v1/namespaces/kube-system/configmaps/quorate-volume-move-17";
+    let metadata =
+        json!({"name": "quorate-volume-move-17", "labels": {"quorate.dev/volume-move": "binding"}});
+    lab.api.put(
+        path,
+        json!({"metadata": metadata, "data": {"move.json": record.to_string()}}),
+    );
+    lab.remove(VOLUME);
+    lab.remove(POD);
+    assert_eq!(move_to(&lab, 2).await, "");
+    assert_eq!(
+        lab.api.get(VOLUME).unwrap()["spec"]["local"]["path"],
+        "/volumes/db.moved-17"
+    );
+    assert_eq!(lab.api.get(path), None);
+}
+
+#[tokio::test]
 async fn a_pod_is_not_stopped_without_space_consent_budget_or_ready_siblings() {
     let cases: [(&str, &str, Change, &str); 6] = [
         ("1000000 100", "default/db", |_| {}, "can spare 1 MiB"),
