@@ -139,8 +139,11 @@ impl FailoverAgent {
         });
         let has_vote = |it: &&Ballot| it.provider.is_some() || !it.machines.is_empty();
         let mut ballots: Vec<_> = self.all_ballots().filter(has_vote).collect();
-        if self.is_witness() && self.own_ballot().is_none() {
-            // The other agents still count the ballot that it had before its restart.
+        // The other agents still count the ballot that a witness had before its restart.
+        let has_restarted = self.is_witness() && self.own_ballot().is_none();
+        // While a control plane node is replaced, there is one more witness. A tie keeps the earlier decision.
+        let can_tie = settings.witnesses.len() > 2 && settings.witnesses.len().is_multiple_of(2);
+        if has_restarted || can_tie {
             ballots.extend(self.all_ballots().find(|it| it.is_agreed));
         }
         self.avoidance = tally(

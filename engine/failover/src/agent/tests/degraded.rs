@@ -274,6 +274,19 @@ fn a_witness_that_restarts_does_not_interrupt_the_avoidance() {
 }
 
 #[test]
+fn a_fourth_witness_neither_interrupts_nor_prolongs_the_avoidance() {
+    let mut mesh = Mesh::measured(0);
+    mesh.degrade(loss(30), crosses_a);
+    mesh.run(100);
+    for agent in &mut mesh.agents {
+        agent.settings.witnesses.push(address(3));
+    }
+    mesh.always(300, |it| it.all_avoid(&[0, 3, 6]));
+    mesh.faults.clear();
+    assert!(mesh.within(900, |it| it.all_avoid(&[])));
+}
+
+#[test]
 fn a_degraded_path_is_relayed_through_the_third_provider() {
     for seed in SEEDS {
         for fault in [loss(15), loss(60), LARGE, SLOW] {

@@ -64,8 +64,11 @@ impl Observer<'_> {
         let is_slow = agents.witnesses().any(|it| shared.has_slow_cpu(it));
         let has_cause = !faulty.is_empty() && !is_loss_everywhere(shared, &paths);
         let memory = &mut self.monitor.memory.avoidance;
+        // A machine that joins an avoided provider is no new decision.
+        let is_new =
+            |it: &&EndpointId| before.provider.as_deref() != Some(shared.provider_of(**it));
         if !memory.record_cause(shared.now(), has_cause, is_slow)
-            && let Some(machine) = avoided.machines.difference(&before.machines).next()
+            && let Some(machine) = avoided.machines.difference(&before.machines).find(is_new)
         {
             let text = format!(
                 "traffic avoids {}, although its network is no worse than that of other machines",
