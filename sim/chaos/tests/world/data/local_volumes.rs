@@ -40,6 +40,22 @@ fn the_only_pod_of_a_workload_moves_only_with_consent() {
 }
 
 #[test]
+fn the_old_machine_stays_if_the_new_one_fails_before_the_pod_is_ready() {
+    let whole = play(with_pods(3), &replacement("", ""), &replaced(3));
+    let moved = whole.notes.iter().find(|it| it.text.contains(MOVED));
+    let moved = moved.expect("a volume moves");
+    let (at, target) = (moved.at.0 / 1_000_000 + 1, moved.text.rsplit(' ').next());
+    let phase = format!(
+        "{{name: p, for: {}ms, changes: [{{replace: [workers]}}],
+          faults: [{{do: node.kill, where: {{name: {}}}, at: {at}ms}}]}}",
+        at + 240_000,
+        target.expect("the note ends with the machine")
+    );
+    let run = play(with_pods(3), &phase, &replaced(0));
+    assert_eq!(count(&run, MOVED), 1);
+}
+
+#[test]
 fn moves_continue_when_the_orchestrator_is_killed_again_and_again() {
     let kills = (0..40).map(|it| {
         format!(
