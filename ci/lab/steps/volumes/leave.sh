@@ -6,8 +6,10 @@ readonly QUORUM_PAUSE_MS=8000
 
 # Sets RSYNC_MS to the time in which an rsync daemon sends the large volume to another provider over the mesh.
 plain_rsync() {
-  local node path address began code target=$CLUSTER-w-c-1
+  local node path address machine began code target=$CLUSTER-w-c-1
   read -r node path < <(volume_place files-data) && read -r address _ < <(mesh_interface "$node") || return
+  # Quorate has to install rsync on the new machine by itself.
+  for machine in "$node" "$target"; do on "$machine" 'apt-get -qq update && apt-get -qq install rsync' || return; done
   printf '%s\n' 'reverse lookup = no' '[volume]' "path = $path" 'uid = 0' 'gid = 0' 'numeric ids = yes' \
     | on "$node" 'cat >/run/plain-rsync.conf' || return
   on "$node" systemd-run --collect --unit plain-rsync rsync --daemon --no-detach --config /run/plain-rsync.conf \
