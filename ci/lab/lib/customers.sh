@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2034
 # Requests from outside to the shop of ci/lab/lib/shop.sh, and their figures. Sourced after ci/lab/lib/clients.sh.
 
-SHOP_PORT=80 SHOP_RATE=${SHOP_RATE:-20}
+SHOP_PORT=80 SHOP_TTL=2 SHOP_RATE=${SHOP_RATE:-20}
 
 # trial NAME: the next requests, journals and statuses are saved in a directory of this name, which is $TRIAL.
 trial() {
@@ -12,8 +12,8 @@ trial() {
 # customers_begin PATH...
 customers_begin() {
   : >"$TRIAL/requests"
-  "${WITH_DNS[@]}" nice -n -5 /usr/bin/python3 ci/lab/workloads/shop/customers.py www.qlab.test "$SHOP_PORT" "$SHOP_RATE" "$@" \
-    >>"$TRIAL/requests" 9>&- &
+  "${WITH_DNS[@]}" nice -n -5 /usr/bin/python3 ci/lab/workloads/shop/customers.py www.qlab.test "$SHOP_PORT" "$SHOP_RATE" \
+    "$SHOP_TTL" "$@" >>"$TRIAL/requests" 9>&- &
   CUSTOMERS=$!
   within 10 test -s "$TRIAL/requests" || { customers_end; return 1; }
 }

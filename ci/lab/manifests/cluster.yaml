@@ -91,7 +91,7 @@ spec:
       hostname: api
       @WEB@alternativeNames: [www]
       loadBalancer: edge
-      ttl: 2s
+      ttl: @DNS_TTL@
       healthCheck: { @DNS_CHECK@ }
   ssh:
     user: root

@@ -25,12 +25,13 @@ step_degraded() {
   local case
   check "CoreDNS runs on every worker node" dns_on_each_worker || return
   check "the shop runs with local traffic" shop_runs_with "${SAME_PROVIDER[@]}" || return
-  for case in ${CASES:-everywhere busy return loss-30 loss-60 one-way large slow forwarding path}; do
+  for case in ${CASES:-everywhere busy return loss-30 loss-60 one-way large slow forwarding path init-dns}; do
     check "$case: traffic is local" traffic_is_local
     trial "$case"
     case $case in
       path) bad_path_relayed ;;
       everywhere) loss_everywhere_ignored ;;
+      init-dns) loss_with_dns_of_init ;;
       busy) check "busy CPUs change nothing" changes_nothing cpus_busy ;;
       return)
         fault_avoided loss-15
@@ -152,6 +153,33 @@ loss_everywhere_ignored() {
   check "DNS health checks have the default timeout and threshold" manifest_applied "${SAME_PROVIDER[@]}" DNS_CHECK='interval: 2s' \
     && check "15% loss everywhere changes nothing" changes_nothing loss_everywhere
   check "DNS health checks are as fast as before" manifest_applied "${SAME_PROVIDER[@]}"
+}
+
+# Clients use the degraded provider for up to three health checks and the TTL. Only its own pods can serve them meanwhile.
+loss_with_dns_of_init() {
+  local SHOP_TTL=60 path
+  if check "init-dns: the record has the TTL and the health check that init writes" \
+    manifest_applied "${SAME_PROVIDER[@]}" "DNS_TTL=${SHOP_TTL}s" DNS_CHECK='interval: 10s, threshold: 3' \
+    && check "init-dns: 30% loss for 110 s" loss_for 110; then
+    check "init-dns: from $JUDGED_FROM s on, under 1% fail for a Service with a pod at each provider" judged / '.failed < 1'
+    for path in "${SHOP_PATHS[@]:1}"; do
+      check "init-dns: from $JUDGED_FROM s on, under 33% fail for $path" judged "$path" '.failed < 33'
+      check "init-dns: from 100 s on, under 1% fail for $path" requests_meet "$path" $((DEGRADED_AT + 100000)) '.failed < 1'
+    done
+  fi
+  check "init-dns: the record is as before" manifest_applied "${SAME_PROVIDER[@]}"
+}
+
+# loss_for SECONDS
+loss_for() {
+  local code=0
+  customers_begin "${SHOP_PATHS[@]}" || return
+  degrade a loss-30 && sleep "$1" || code=1
+  customers_end || code=1
+  agents_saved "$TRIAL" "$DEGRADED_AT"
+  degradation_end a
+  note="the last failures began after $(last_failures | paste -sd /) s"
+  return "$code"
 }
 
 loss_everywhere() { ci/lab/tools/firewall lose 15 && sleep 25; }

@@ -1,9 +1,9 @@
 """Sends requests to the shop until SIGTERM, or until the parent process ends.
 
-    customers.py HOST PORT RATE PATH...
+    customers.py HOST PORT RATE TTL PATH...
 
 Each path gets RATE requests a second. A request opens a connection to one address of HOST, is not repeated, and fails after 2 s.
-Addresses are cached for the record's whole TTL. The output has a line of JSON for each request.
+Addresses are cached for TTL seconds. The output has a line of JSON for each request.
 """
 
 import json
@@ -18,7 +18,6 @@ from concurrent.futures import ThreadPoolExecutor
 from itertools import cycle
 
 TIMEOUT_S = 2
-TTL_S = 2
 BODY_BYTES = 20000
 
 
@@ -60,7 +59,7 @@ def request(address: str, port: int, path: str, addresses: int) -> None:
     os.write(1, f"{json.dumps(row)}\n".encode())
 
 
-def main(host: str, port: str, rate: str, *paths: str) -> None:
+def main(host: str, port: str, rate: str, ttl: str, *paths: str) -> None:
     stopped, parent, choices = threading.Event(), os.getppid(), random.Random(1)
     signal.signal(signal.SIGTERM, lambda *_: stopped.set())
     due = expiry = time.monotonic()
@@ -69,7 +68,7 @@ def main(host: str, port: str, rate: str, *paths: str) -> None:
             if stopped.is_set() or os.getppid() != parent:
                 return
             if due >= expiry:
-                addresses, expiry = resolve(host), due + TTL_S
+                addresses, expiry = resolve(host), due + int(ttl)
             threads.submit(request, choices.choice(addresses or [""]), int(port), path, len(addresses))
             due += 1 / int(rate) / len(paths)
             time.sleep(max(0, due - time.monotonic()))
