@@ -27,6 +27,7 @@ fn restore_quorum(args: &EtcdRestoreArgs) -> Result<(), Exit> {
         gone: args.gone.clone(),
         despite_quorum: args.despite_quorum,
         encryption_keys: keys.transpose().map_err(fail)?,
+        disconnects_kubelet: false,
     };
     let confirm = |question: &str| args.yes || ask::confirm_in_full(question);
     restore::restore(&read_context(&args.wanted)?, &options, confirm).map_err(fail)

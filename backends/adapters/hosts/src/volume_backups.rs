@@ -16,6 +16,7 @@ const BACKUP_ETCD: &str = include_str!("../scripts/backup_etcd.sh");
 const BACKUP_NODE: &str = include_str!("../scripts/backup_node.sh");
 const RESTORE_VOLUME: &str = include_str!("../scripts/restore_volume.sh");
 const KUBELET_CONNECTION: &str = include_str!("../scripts/kubelet_connection.sh");
+const IS_DISCONNECTED: &str = "sed -n '/# until quorate recover /p' /etc/kubernetes/kubelet.conf";
 const RUN_NOW: &str = "check_prepared\nload_backup_settings\nsh \"$backup_home/backup.sh\" now";
 const HAS_FILES: &str =
     "check_prepared\n[ ! -d \"$Q_PATH\" ] || ls -A \"$Q_PATH/\" | grep -vx lost+found | head -n 1";
@@ -61,6 +62,12 @@ pub fn connect_kubelet(is_connected: bool) -> MachineJob<'static> {
         "Q_CONNECTED",
         if is_connected { "yes" } else { "no" }.to_owned(),
     )
+}
+
+/// Prints something if the kubelet is disconnected.
+#[must_use]
+pub fn find_kubelet_disconnection() -> MachineJob<'static> {
+    MachineJob::reading("read the kubeconfig", &[IS_DISCONNECTED], crate::LIMIT)
 }
 
 /// Prints something if a directory exists and has files.

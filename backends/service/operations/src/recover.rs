@@ -187,16 +187,17 @@ fn restore_data(
         steps.create_first_node(authorities)?;
     }
     let under_way = RestoreProgress::under_way(dir).map_err(unusable)?.is_some();
-    if !under_way {
-        volumes::disconnect_kubelets(context, dir, progress)?;
+    // A kubelet is disconnected only during the restore, so that one has finished.
+    if under_way || !volumes::is_first_node_disconnected(context, dir, progress)? {
+        steps.restore(&RestoreOptions {
+            // One that is under way knows its snapshot.
+            snapshot: (!under_way).then_some(snapshot.path),
+            despite_quorum: true,
+            encryption_keys: keys,
+            disconnects_kubelet: !progress.disconnected.is_empty(),
+            ..RestoreOptions::default()
+        })?;
     }
-    steps.restore(&RestoreOptions {
-        // One that is under way knows its snapshot.
-        snapshot: (!under_way).then_some(snapshot.path),
-        despite_quorum: true,
-        encryption_keys: keys,
-        ..RestoreOptions::default()
-    })?;
     volumes::prepare(context, progress)?;
     progress.restored = true;
     progress.save(dir).map_err(unusable)?;

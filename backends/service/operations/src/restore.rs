@@ -21,8 +21,8 @@ use crate::{observe, runtime, snapshot_folder, state};
 use quorate_cluster::{ClusterAdapter, EncryptionKeys, RestoreProgress};
 use quorate_manifest::manifest::{Manifest, Role, StorageEngine};
 use quorate_model::resource::ResourceId;
-use quorate_node::EtcdRestoreSource;
 use quorate_node::paths::RESTORE;
+use quorate_node::{EtcdRestoreSource, RestoreAction, node_name};
 use quorate_state::StateStore;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -44,6 +44,8 @@ pub struct RestoreOptions {
     pub despite_quorum: bool,
     /// Keys for encryption at rest that the control plane nodes may lack.
     pub encryption_keys: Option<EncryptionKeys>,
+    /// Whether to leave the kubelet disconnected from the API server, so that it starts none of the restored pods.
+    pub disconnects_kubelet: bool,
 }
 
 /// What a restore works with.
@@ -154,6 +156,12 @@ impl RestoreContext {
         for (index, step) in recovery.steps().iter().enumerate().skip(recovery.done) {
             self.messages
                 .write(&format!("{:>2}  {step} ...\n", index + 1));
+            // A disconnected kubelet does not stop static pods, so etcd has to be stopped first.
+            if options.disconnects_kubelet && step.action == RestoreAction::Start {
+                let client = self.cluster.volume_backups(&self.addresses);
+                let nodes = [node_name(&step.machine)];
+                client.connect_kubelets(&nodes, false).await?;
+            }
             self.carry_out(&recovery, step).await?;
             recovery.advance(&self.state).map_err(unusable)?;
         }

@@ -13,14 +13,15 @@ use quorate_model::resource::Kind;
 use quorate_reconcile::engine::Mode;
 use std::path::Path;
 
-/// Keeps the first node from starting the pods in the restored etcd before their volumes are fenced.
-pub(super) fn disconnect_kubelets(
+/// The restore disconnects the kubelet of the first node, which must start no pod before its volumes are fenced. The
+/// restored etcd may lack that Node, so the first call records its name.
+pub(super) fn is_first_node_disconnected(
     context: &ClusterContext,
     dir: &Path,
     progress: &mut RecoveryProgress,
-) -> Result<(), OperationError> {
+) -> Result<bool, OperationError> {
     if context.manifest.spec.volume_backups.is_none() {
-        return Ok(());
+        return Ok(false);
     }
     let store = context.lock_state(RECOVER_COMMAND)?;
     with_client(context, &store, async |client, _| {
@@ -30,9 +31,12 @@ pub(super) fn disconnect_kubelets(
                 .save(dir)
                 .map_err(|error| RecoverError::File(dir.to_owned(), error))?;
         }
-        Ok(client
-            .connect_kubelets(&progress.disconnected, false)
-            .await?)
+        for node in &progress.disconnected {
+            if client.is_kubelet_disconnected(node).await? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     })
 }
 

@@ -64,6 +64,15 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
         Ok(())
     }
 
+    /// Whether [`Self::connect_kubelets`] has disconnected the kubelet of this node.
+    ///
+    /// # Errors
+    /// As for machines.
+    pub async fn is_kubelet_disconnected(&self, node: &str) -> Result<bool, ApiError> {
+        let job = volume_backups::find_kubelet_disconnection();
+        Ok(!self.run(node, job).await?.is_empty())
+    }
+
     /// Makes sure that no pod starts with an empty volume when kubelets connect.
     ///
     /// # Errors
