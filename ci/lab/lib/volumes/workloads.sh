@@ -79,5 +79,5 @@ claims_kept() { claim_uids | diff "$LOGS/claims" -; }
 
 starts_complete() {
   [ -s "$LOGS/starts" ] && ! grep --invert-match --extended-regexp ' (new|complete)$' "$LOGS/starts" || return 1
-  note="$(grep --count ' complete$' "$LOGS/starts") starts with existing data"
+  note="$(grep --count ' complete$' "$LOGS/starts" || true) starts with existing data"
 }
