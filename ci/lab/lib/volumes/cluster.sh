@@ -44,7 +44,8 @@ machine_root() { virsh dumpxml "$1" | sed -n "s|.*<source dir='\($ROOTS/.*\)'/>|
 # machine_deleted MACHINE: deletes it with its disk, without Quorate.
 machine_deleted() {
   local root
-  root=$(machine_root "$1") && within 60 switched_off "$1" && virsh --quiet undefine "$1" && rm -rf --one-file-system "$root"
+  root=$(machine_root "$1") && within 60 switched_off "$1" && virsh --quiet undefine "$1" && rm -rf --one-file-system "$root" \
+    && rmdir --ignore-fail-on-non-empty "${root%/*}"
 }
 
 # Sets IN_CLUSTER, which runs a program of this host in the network of the control plane node, with its credentials.
