@@ -5,6 +5,7 @@ use crate::args::EtcdRestoreArgs;
 use crate::exit::Exit;
 use crate::live::{exit_of, fail, read_context};
 use crate::terminal;
+use quorate_operations::recover::refuse_separate_restore;
 use quorate_operations::restore::{self, RestoreOptions};
 
 /// Restores the quorum, or continues an interrupted restore.
@@ -30,5 +31,7 @@ fn restore_quorum(args: &EtcdRestoreArgs) -> Result<(), Exit> {
         disconnects_kubelet: false,
     };
     let confirm = |question: &str| args.yes || ask::confirm_in_full(question);
-    restore::restore(&read_context(&args.wanted)?, &options, confirm).map_err(fail)
+    let context = read_context(&args.wanted)?;
+    refuse_separate_restore(&context, args.wanted.command("recover")).map_err(fail)?;
+    restore::restore(&context, &options, confirm).map_err(fail)
 }

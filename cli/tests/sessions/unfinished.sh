@@ -73,6 +73,9 @@ done
 
 # This restore has stopped etcd.
 restore_record 3
+echo '{"snapshot": "s", "restored": false, "disconnected": ["shop-own-1"]}' >$state/recover.json
+refused 'Continue it with `quorate recover' quorate etcd restore shop.yaml --yes
+rm $state/recover.json
 start 'changes are blocked' "${service[@]}"
 stop
 refused 'apply --force-quorum' apply

@@ -129,6 +129,23 @@ pub fn recover(
     Ok(())
 }
 
+/// Refuses to continue the restore of a recovery by itself, because pods would then start before their volumes are restored.
+/// `recover_command` is the command line that continues the recovery.
+pub fn refuse_separate_restore(
+    context: &ClusterContext,
+    recover_command: String,
+) -> Result<(), OperationError> {
+    let dir = state::local_dir(&context.place, context.name());
+    let unusable = |error| RecoverError::File(dir.clone(), error);
+    if matches!(RestoreProgress::under_way(&dir), Ok(Some(_)))
+        && let Some(progress) = RecoveryProgress::under_way(&dir).map_err(unusable)?
+        && !progress.disconnected.is_empty()
+    {
+        return Err(RecoverError::SeparateRestore(recover_command).into());
+    }
+    Ok(())
+}
+
 fn join_and_restore_volumes(
     context: &ClusterContext,
     steps: &impl RecoverySteps,

@@ -47,6 +47,10 @@ pub(super) enum RecoverError {
         restore: String,
         destroy: String,
     },
+    #[error(
+        "the interrupted restore is part of a recovery, and pods could start with empty volumes. Continue it with `{0}`"
+    )]
+    SeparateRestore(String),
     #[error("{backup} has no valid certificate authority {path}")]
     InvalidAuthority { backup: String, path: String },
     #[error("{backup} has no valid {}", EncryptionKeys::FILE)]
