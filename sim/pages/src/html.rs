@@ -5,6 +5,7 @@
 //! they are, and the page's policy lets a browser use nothing else, by their fingerprints.
 
 mod answer;
+mod chain;
 mod cluster;
 mod figure;
 mod map;
@@ -27,7 +28,7 @@ const STYLE: &str = concat!(
 const SCRIPT: &str = concat!(include_str!("html/sort.js"), include_str!("html/player.js"));
 
 /// Fingerprints of both. A test compares them, so that no build needs a hash function for them.
-const STYLE_SHA256: &str = "qAKtAK59gC5H5aUEVRSavmkE9OQQ89nmTZqOSWHlxJQ=";
+const STYLE_SHA256: &str = "HVRwESnU/6ELCkqPTikTEEbpN756MRo47t78439YUuQ=";
 const SCRIPT_SHA256: &str = "NKJErkiEKb/Yl7F2WToUig8wovniDgHGba6E4WKTOgU=";
 
 /// The whole page.
@@ -162,6 +163,7 @@ fn block(block: &PageBlock) -> Markup {
         PageBlock::Code(text) => html! { pre tabindex="0" { code { (plain_lines(text)) } } },
         PageBlock::Table(one) => table::table(one, &format!("table-{}", one.id)),
         PageBlock::Chart(chart) => figure::figure(chart),
+        PageBlock::Chain(links) => chain::chain(links),
         PageBlock::Details(name, blocks) => html! {
             details {
                 summary { (plain(name)) }

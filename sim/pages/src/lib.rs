@@ -23,8 +23,8 @@ pub use opening::{
     FirstStep, ItemLook, ItemShape, PageAnswer, PageOpening, PictureItem, PictureRun, PictureSlot,
 };
 pub use page::{
-    ChartBar, ChartColor, ChartDrawing, ChartLevel, ChartRow, ChartTimeline, ChartTrack, MapPlace,
-    Page, PageBlock, PageChart, PageSection, PageTable, TableCell, TableColumn, Tone,
+    ChainLink, ChartBar, ChartColor, ChartDrawing, ChartLevel, ChartRow, ChartTimeline, ChartTrack,
+    MapPlace, Page, PageBlock, PageChart, PageSection, PageTable, TableCell, TableColumn, Tone,
 };
 #[cfg(feature = "csv")]
 pub use sheets::csv;

@@ -71,6 +71,12 @@ fn blocks(out: &mut String, all: &[PageBlock]) {
             PageBlock::Code(text) => fenced(out, text),
             PageBlock::Table(one) => table(out, one),
             PageBlock::Chart(one) => chart(out, one),
+            PageBlock::Chain(links) => {
+                out.push('\n');
+                for link in links {
+                    let _ = writeln!(out, "- {}", inline(&link.line()));
+                }
+            }
             PageBlock::Details(name, inner) => {
                 let _ = writeln!(out, "\n### {}", inline(name));
                 blocks(out, inner);

@@ -2,7 +2,7 @@
 //!
 //! Other forms do not have it. Knows no form.
 
-use crate::page::{TableCell, Tone};
+use crate::page::{ChainLink, TableCell, Tone};
 use std::ops::Range;
 
 /// The beginning of a page.
@@ -12,6 +12,8 @@ pub struct PageOpening {
     pub answers: Vec<PageAnswer>,
     /// Objectives, each with the tone of its result.
     pub objectives: Vec<TableCell>,
+    /// The worst outages, each as a sentence and the chain that causes it.
+    pub chains: Vec<(String, Vec<ChainLink>)>,
     /// What the answers leave out.
     pub cautions: Vec<String>,
     /// What to do first, the most important first.

@@ -62,8 +62,36 @@ pub enum PageBlock {
     Table(PageTable),
     /// A chart.
     Chart(PageChart),
+    /// Items of which each depends on the next.
+    Chain(Vec<ChainLink>),
     /// Something few readers need: its name, and what a page shows after a click.
     Details(String, Vec<PageBlock>),
+}
+
+/// One item of a chain.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ChainLink {
+    /// How the item before it depends on it, such as `calls`; empty for the first.
+    pub relation: String,
+    /// Its name.
+    pub name: String,
+    /// The evidence for the relation, or what happens to the item; may be empty.
+    pub detail: String,
+}
+
+impl ChainLink {
+    /// The link as one line, for forms without pictures.
+    pub(crate) fn line(&self) -> String {
+        let Self { relation, name, .. } = self;
+        let line = match relation.is_empty() {
+            true => name.clone(),
+            false => format!("→ {relation} {name}"),
+        };
+        match self.detail.is_empty() {
+            true => line,
+            false => format!("{line} ({})", self.detail),
+        }
+    }
 }
 
 /// How good a result is.

@@ -100,6 +100,11 @@ fn blocks(out: &mut String, all: &[PageBlock], width: Width) {
             }
             PageBlock::Table(table) => captioned(out, table, width),
             PageBlock::Chart(chart) => captioned(out, &chart.short_table(), width),
+            PageBlock::Chain(links) => {
+                for link in links {
+                    paragraph(out, 2 * GAP, &link.line(), width);
+                }
+            }
             PageBlock::Details(name, inner) => {
                 paragraph(out, GAP, name, width);
                 blocks(out, inner, width);

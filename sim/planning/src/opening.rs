@@ -45,6 +45,7 @@ pub fn suite_opening(
     answers.push(cost_answer(priced.as_ref().map(|(it, data)| (it, *data))));
     let steps = first_steps(manifest, &failures, None, None);
     PageOpening {
+        chains: Vec::new(),
         answers,
         objectives: Vec::new(),
         about_steps: about_steps(steps.is_empty(), "chaos"),

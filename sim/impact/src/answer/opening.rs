@@ -50,6 +50,7 @@ pub fn opening(answer: &Answer<'_>) -> PageOpening {
     };
     let runs = runs(found);
     PageOpening {
+        chains: Vec::new(),
         answers: vec![survival(found), downtime(found), at_risk(answer)],
         objectives: LossKind::ALL
             .into_iter()

@@ -1,5 +1,6 @@
 //! The first screen of a page with an opening: large figures, objectives, and what to do first.
 
+use super::chain::chain;
 use super::text::{tone_class, toned};
 use crate::opening::{PageAnswer, PageOpening};
 use crate::page::Tone;
@@ -16,6 +17,10 @@ pub(super) fn answer(opening: &PageOpening) -> Markup {
                 ul.objectives aria-label="Objectives" {
                     @for one in &opening.objectives { li { (toned(&one.text, one.tone)) } }
                 }
+            }
+            @for (sentence, links) in &opening.chains {
+                p { (with_code(sentence)) }
+                (chain(links))
             }
             @for text in &opening.cautions {
                 p.caution { strong { "Caution: " } (with_code(text)) }

@@ -46,6 +46,13 @@ fn block(block: &mut PageBlock) {
             spoil(&mut chart.caption);
             drawing(&mut chart.drawing);
         }
+        PageBlock::Chain(links) => {
+            for link in links {
+                spoil(&mut link.relation);
+                spoil(&mut link.name);
+                spoil(&mut link.detail);
+            }
+        }
         PageBlock::Details(name, blocks) => {
             spoil(name);
             blocks.iter_mut().for_each(self::block);

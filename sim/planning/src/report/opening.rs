@@ -85,6 +85,7 @@ impl PlanningReport {
             cautions.push(why.to_owned());
         }
         PageOpening {
+            chains: Vec::new(),
             answers,
             objectives: objectives.collect(),
             cautions,

@@ -71,6 +71,15 @@ fn failures() -> PageSection {
             ),
             heading("Pairs worth naming"),
             PageBlock::Table(tables::pairs()),
+            PageBlock::Chain(Vec::from(
+                [("", "web", ""), ("calls", "orders", "loses its only pod")].map(
+                    |(relation, name, detail)| quorate_pages::ChainLink {
+                        relation: relation.to_owned(),
+                        name: name.to_owned(),
+                        detail: detail.to_owned(),
+                    },
+                ),
+            )),
             charts::recovery(),
         ],
     )

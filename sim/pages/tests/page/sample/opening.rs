@@ -24,6 +24,7 @@ pub(crate) fn opening(text: Text) -> PageOpening {
         .for_each(|(_, seconds)| *seconds = 0..61);
     calm.success[0].1.fill(Some(100));
     PageOpening {
+        chains: Vec::new(),
         answers: vec![
             answer("Survives", "Any lost provider", Tone::Good),
             answer("Down after a failure", "Up to 40 s", Tone::Bad),
