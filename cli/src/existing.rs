@@ -54,7 +54,7 @@ fn judge(args: &ChaosArgs, source: &Source) -> Result<Exit, Exit> {
     let seeds = args
         .seed
         .map_or(1..=args.seeds.unwrap_or(SEEDS), |seed| seed..=seed);
-    let gate = Gate::open(&args.gate)?;
+    let mut gate = Gate::open(&args.gate)?;
     let options = LossOptions {
         only: args.failures.clone(),
         ..options(&args.existing, source, seeds)
@@ -65,6 +65,7 @@ fn judge(args: &ChaosArgs, source: &Source) -> Result<Exit, Exit> {
         ..Check::default()
     };
     let is_complete = args.failures.is_empty() && args.existing.namespaces.is_empty();
+    gate.stable_subjects.clone_from(&found.stable_subjects);
     check.baseline = gate.compare(&check.findings(&found), is_complete)?;
     let fixes = fixes(&source.objects, &options, &found);
     let answer = Answer::checked(&found, &source.name, &fixes, check);

@@ -5,6 +5,7 @@ use crate::exit::Exit;
 use crate::{input, terminal};
 use quorate_impact::{Baseline, Comparison, GateFinding, GateScope};
 use quorate_manifest::text::plain;
+use std::collections::BTreeMap;
 use std::path::Path;
 
 /// The flags that decide what fails a check, with the baseline that they name.
@@ -12,6 +13,8 @@ pub(crate) struct Gate {
     args: GateArgs,
     /// None if there is no file yet.
     baseline: Option<Baseline>,
+    /// What the baseline calls the subjects whose names change.
+    pub(crate) stable_subjects: BTreeMap<String, String>,
 }
 
 impl Gate {
@@ -35,6 +38,7 @@ impl Gate {
         Ok(Self {
             args: args.clone(),
             baseline,
+            stable_subjects: BTreeMap::new(),
         })
     }
 
@@ -52,15 +56,17 @@ impl Gate {
             is_complete,
             has_unknowns: self.args.fail_on_unknown,
         };
-        let mut baseline = self.baseline.clone().unwrap_or_default();
+        let baseline = self.baseline.clone().unwrap_or_default();
+        let mut baseline = baseline.with_stable_subjects(self.stable_subjects.clone(), findings);
         if self.args.update_baseline {
             let reason = self.args.reason.as_deref().unwrap_or_default();
             baseline = baseline.updated(findings, scope, reason);
-        }
-        if self.baseline.as_ref() != Some(&baseline) {
-            replace(file, &baseline.text())?;
-            let name = plain(&file.display().to_string());
-            terminal::eprint(&format!("Wrote the baseline {name}.\n"));
+            let text = baseline.text();
+            if self.baseline.as_ref().is_none_or(|it| it.text() != text) {
+                replace(file, &text)?;
+                let name = plain(&file.display().to_string());
+                terminal::eprint(&format!("Wrote the baseline {name}.\n"));
+            }
         }
         Ok(baseline.compare(findings, scope))
     }

@@ -129,3 +129,18 @@ fn update_does_not_overwrite_another_file() {
     );
     folder.run("chaos dump", 0);
 }
+
+#[test]
+fn accepted_pod_passes_under_another_generated_name() {
+    let shell = |suffix: &str| {
+        let mut shell = pod("shell", "a1");
+        shell["metadata"] = serde_json::json!({"namespace": "shop", "name": format!("shell-{suffix}"),
+            "generateName": "shell-", "labels": {"app": "shell"}});
+        cluster(&[shell])
+    };
+    let folder = Folder::with(&shell("x7k2p"));
+    folder.run(&format!("{CHECK} --update-baseline --reason SHOP-12"), 0);
+    has(&folder.read("accepted.yaml"), "Pod shop/shell-*");
+    folder.dump(&shell("b4n9q"));
+    folder.run(CHECK, 0);
+}

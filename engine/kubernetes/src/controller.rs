@@ -14,11 +14,13 @@ use serde::de::IgnoredAny;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// A Deployment, ReplicaSet, StatefulSet, DaemonSet, Job, CronJob or Argo Rollout.
+/// A Deployment, ReplicaSet, ReplicationController, StatefulSet, DaemonSet, Job, CronJob or Argo Rollout.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Controller {
     /// Where it begins in the input.
     pub line: usize,
+    /// Its name ends with a random suffix.
+    pub has_generated_name: bool,
     /// Its own controller.
     pub owner: Option<OwnerReference>,
     /// Its replicas; of a Job, the pods that run at once. A suspended one has none.
@@ -83,6 +85,13 @@ struct ControllerSpec {
     workload_ref: Option<Reference>,
 }
 
+/// The selector of a ReplicationController is a plain map of labels.
+#[derive(Deserialize, Default)]
+#[serde(default)]
+struct ReplicationSpec {
+    selector: Labels,
+}
+
 #[derive(Deserialize, Default)]
 #[serde(default)]
 struct Ordinals {
@@ -102,6 +111,18 @@ struct ControllerStatus {
     failed: u32,
 }
 
+impl ControllerSpec {
+    /// The selector defaults to the labels of the template. Dumps that earlier releases saved have neither.
+    fn complete_replication_controller(&mut self, raw: &RawObject<'_>) -> Result<(), ReadError> {
+        let own: Object<ReplicationSpec> = raw.parse()?;
+        let template = self.template.get_or_insert_default();
+        let labels = [&own.spec.selector, &template.metadata.labels];
+        let labels = labels.into_iter().find(|it| !it.is_empty());
+        self.selector = labels.cloned().map(LabelSelector::of);
+        Ok(())
+    }
+}
+
 impl Controller {
     /// The rule of its first unknown field. Its running pods may not show it: they have lost their
     /// scheduling gates, for example.
@@ -116,10 +137,13 @@ impl Controller {
     ) -> Result<(Name, Self), ReadError> {
         let object: Object<ControllerSpec, ControllerStatus> = raw.parse()?;
         let (name, is_suspended) = (object.metadata.name(), object.spec.suspend);
-        let spec = match object.spec.job_template {
+        let mut spec = match object.spec.job_template {
             Some(job) if raw.kind == Kind::CronJob.name() => job.spec,
             _ => object.spec,
         };
+        if raw.kind == Kind::ReplicationController.name() {
+            spec.complete_replication_controller(raw)?;
+        }
         let retry = if spec.pod_failure_policy.is_some() || spec.pod_replacement_policy == "Failed"
         {
             JobRetry::AfterEnd
@@ -146,6 +170,7 @@ impl Controller {
         let claims = spec.volume_claim_templates.into_iter();
         let controller = Self {
             line: raw.line,
+            has_generated_name: object.metadata.has_generated_name(),
             owner: object.metadata.owner(),
             replicas: spec.replicas.unwrap_or(1) * u32::from(!is_suspended),
             selector: spec.selector,

@@ -52,6 +52,7 @@ kinds! {
     Rollout "argoproj.io/v1alpha1" "rollouts" "rollouts",
     ScaledObject "keda.sh/v1alpha1" "scaledobjects" "scaledobjects",
     NodePool "karpenter.sh/v1" "nodepools" "nodepools",
+    ReplicationController "v1" "replicationcontrollers" "rc",
 }
 
 impl Kind {
@@ -94,7 +95,6 @@ impl Kind {
             _ if has(&["status", "nodeInfo"]) => Self::Node,
             _ if has(&["spec", "containers"]) && has(&["status", "phase"]) => Self::Pod,
             _ if has(&["spec", "clusterIP"]) => Self::Service,
-            Some("replicationcontrollers") => return Some(("v1", "ReplicationController")),
             Some(resource) => Self::named(resource)?,
             None => expected?,
         };
@@ -133,7 +133,11 @@ impl Kind {
         matches!(self.group(), "apps" | "batch")
             || matches!(
                 self,
-                Self::Pod | Self::Rollout | Self::PersistentVolume | Self::PersistentVolumeClaim
+                Self::Pod
+                    | Self::ReplicationController
+                    | Self::Rollout
+                    | Self::PersistentVolume
+                    | Self::PersistentVolumeClaim
             )
     }
 

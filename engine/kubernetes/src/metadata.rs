@@ -58,6 +58,8 @@ pub enum OwnerKind {
     Deployment,
     /// It creates another pod as soon as one is being deleted.
     ReplicaSet,
+    /// The predecessor of the ReplicaSet, which OpenShift's DeploymentConfigs own.
+    ReplicationController,
     /// It creates a pod again only when the old one is gone.
     StatefulSet,
     /// It has a pod on each node.
@@ -79,6 +81,12 @@ impl OwnerKind {
         Self::of(Kind::Rollout.api_version(), Kind::Rollout.name())
     }
 
+    /// Whether it keeps a number of interchangeable pods running, as a ReplicaSet does.
+    #[must_use]
+    pub fn is_like_replica_set(&self) -> bool {
+        matches!(self, Self::ReplicaSet | Self::ReplicationController)
+    }
+
     pub(crate) fn of(api_version: &str, kind: &str) -> Self {
         match (group(api_version), kind) {
             ("apps" | "extensions", "Deployment") => Self::Deployment,
@@ -88,6 +96,7 @@ impl OwnerKind {
             ("batch", "Job") => Self::Job,
             ("batch", "CronJob") => Self::CronJob,
             ("", "Node") => Self::Node,
+            ("", "ReplicationController") => Self::ReplicationController,
             ("", _) => Self::Other(kind.to_owned()),
             (group, _) => Self::Other(format!("{kind}.{group}")),
         }
@@ -192,6 +201,11 @@ impl Metadata {
             namespace: or(&self.namespace, "default").to_owned(),
             name: or(&self.name, &self.generate_name).to_owned(),
         }
+    }
+
+    /// Whether the API server has added a random suffix to its `generateName`.
+    pub(crate) fn has_generated_name(&self) -> bool {
+        !self.generate_name.is_empty() && !self.name.is_empty()
     }
 
     pub(crate) fn owner(&self) -> Option<OwnerReference> {

@@ -114,10 +114,10 @@ impl Node {
         })
     }
 
-    /// Its provider, if Quorate has labeled it.
+    /// Its provider, if Quorate or Claudie has labeled it.
     #[must_use]
     pub fn provider(&self) -> Option<&str> {
-        self.label(&[PROVIDER])
+        self.label(&[PROVIDER, "claudie.io/provider-instance"])
     }
 
     /// Its region.

@@ -15,6 +15,8 @@ use std::sync::Arc;
 pub struct Pod {
     /// Where it begins in the input.
     pub line: usize,
+    /// Its name ends with a random suffix.
+    pub has_generated_name: bool,
     /// Its controller.
     pub owner: Option<OwnerReference>,
     /// The node that it is bound to.
@@ -77,11 +79,13 @@ impl Pod {
             spec.flags(&name.name),
             metadata.deletion_timestamp.is_some(),
         );
+        let has_generated_name = metadata.has_generated_name();
         let mut spec = spec.into_spec(&name.namespace, metadata);
         spec.unknown_rules
             .extend(unknown.iter().map(|it| it.rule(raw.kind)));
         let pod = Self {
             line: raw.line,
+            has_generated_name,
             owner,
             node,
             spec: Arc::new(spec),

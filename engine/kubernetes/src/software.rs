@@ -20,7 +20,7 @@ use crate::pod_spec::PodSpec;
 use crate::service::PodDisruptionBudget;
 use quorate_manifest::manifest::BudgetRule;
 use quorate_manifest::time::Span;
-use table::{DATA_STORES, STATEFUL_OWNERS, TABLE};
+use table::{DATA_STORES, DATABASES, STATEFUL_OWNERS, TABLE};
 
 /// One role of the pods of some software.
 #[derive(Debug, PartialEq, Eq)]
@@ -30,10 +30,16 @@ pub struct Software {
     /// What the pods are called: `controllers`.
     pub members: &'static str,
     mark: Mark,
+    /// The row applies only in namespaces that begin with this.
+    namespaces: &'static str,
     /// If set, the row applies only to pods with, or without, a data volume.
     has_volume: Option<bool>,
     /// The label with the name of the cluster, if one cluster can consist of several workloads.
     pub cluster_label: Option<&'static str>,
+    /// The label by which a Service selects one member of such a cluster.
+    pub member_label: Option<&'static str>,
+    /// How it spreads its data, if no pod has all of it.
+    pub shards: Option<Shards>,
     /// How many pods it needs; `None` if that depends on settings that no object shows.
     pub needs: Option<Needed>,
     /// How long it takes to replace a lost leader: from the loss, or, if it has an `operator`, from
@@ -45,12 +51,36 @@ pub struct Software {
     pub role_labels: &'static [&'static str],
     /// The loss of its pods is not an outage.
     pub ephemeral: bool,
+    /// Its pods have no controller, but an operator replaces each one that is evicted.
+    pub is_recreated: bool,
+    /// Its `hostPath` volumes have only logs.
+    pub logs_to_node: bool,
     /// When a node is cordoned, its operator moves the leader away or deletes the budget.
     pub releases_budget: bool,
     /// What the row assumes about the software's settings, as a clause.
     pub assumes: Option<&'static str>,
     /// Where the behavior is documented.
     pub source: &'static str,
+}
+
+/// Where the replicas of each shard are. No object shows which pods have the same shard.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Shards {
+    /// No two replicas of a shard are in the same one of these.
+    pub across: ShardPlace,
+    /// With so many of these places, each shard survives the loss of one.
+    pub redundant_from: usize,
+}
+
+/// What has at most one replica of a shard.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ShardPlace {
+    /// A pod.
+    Pod,
+    /// The pods of one node.
+    Node,
+    /// The pods of one controller.
+    Workload,
 }
 
 /// How the pods of a row are recognized.
@@ -62,6 +92,8 @@ enum Mark {
     Key(&'static str),
     /// A stateful set with this name in a container, in its first image or in a recommended label.
     Named(&'static str),
+    /// An owner of this kind.
+    Owner(&'static str),
 }
 
 impl Mark {
@@ -71,6 +103,7 @@ impl Mark {
         match *self {
             Self::Label(key, value) => has(key, value),
             Self::Key(key) => labels.contains_key(key),
+            Self::Owner(kind) => matches!(owner, Some(OwnerKind::Other(it)) if it == kind),
             Self::Named(name) => {
                 owner.is_some_and(is_stateful)
                     && (has("app.kubernetes.io/name", name)
@@ -101,7 +134,7 @@ impl Software {
 }
 
 /// The names of a pod's images, without registry, tag and digest.
-fn programs(pod: &PodSpec) -> impl Iterator<Item = &str> {
+pub fn programs(pod: &PodSpec) -> impl Iterator<Item = &str> {
     let containers = pod.containers.iter();
     containers.filter_map(|it| it.image.rsplit('/').next()?.split([':', '@']).next())
 }
@@ -117,6 +150,7 @@ pub fn recognize(
     let is_job = matches!(owner, Some(OwnerKind::Job | OwnerKind::CronJob));
     TABLE.iter().filter(move |row| {
         (row.ephemeral || !is_job)
+            && pod.template.namespace.starts_with(row.namespaces)
             && row.has_volume.is_none_or(|it| it == has_volume)
             && row.mark.matches(owner, pod)
     })
@@ -154,6 +188,29 @@ pub fn is_data_store(pod: &PodSpec) -> bool {
     let containers = pod.containers.iter().map(|it| it.name.as_str());
     let mut names = programs(pod).chain(containers);
     names.any(|name| DATA_STORES.split(' ').any(|store| name.contains(store)))
+}
+
+/// Whether the main image of a pod is that of a database, which is neither a cache nor a tool for one.
+#[must_use]
+pub fn is_database(pod: &PodSpec) -> bool {
+    // A service mesh can put its proxy first.
+    let main = programs(pod).find(|it| !matches!(*it, "proxy" | "proxyv2"));
+    let is_version = |text: &str| text.starts_with(|it: char| it.is_ascii_digit());
+    // Red Hat has the version in the name: `postgresql-15`.
+    let is_bare = |rest: &str| rest.is_empty() || rest.strip_prefix('-').is_some_and(is_version);
+    // MongoDB's router has the image of the database, and no data.
+    pod.containers.iter().all(|it| it.name != "mongos")
+        && DATABASES.split(' ').any(|name| {
+            main.and_then(|it| it.strip_prefix(name))
+                .is_some_and(is_bare)
+        })
+}
+
+/// Whether a pod has a volume that outlasts it.
+#[must_use]
+pub fn has_lasting_volume(pod: &PodSpec) -> bool {
+    let named = [&pod.claims, &pod.shared_volumes, &pod.host_paths];
+    pod.inline_disk.is_some() || named.iter().any(|it| !it.is_empty())
 }
 
 /// Whether the pods of a workload of this kind may have identities, as in a StatefulSet.

@@ -28,6 +28,7 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
     let upgrades = Upgrades::new(&judge, &blocked_drains);
     let only: BTreeSet<&String> = options.only.iter().collect();
     let (mut losses, mut unknowns) = (Vec::new(), [unknowns(&model), invalid_flags].concat());
+    unknowns.extend_from_slice(&judge.subjects.needs.unknowns);
     let mut most_lost_pods = 0;
     for kind in LossKind::ALL {
         let all = domains(&model, kind);
@@ -84,6 +85,7 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
         losses,
         blocked_drains,
         unknowns,
+        stable_subjects: needs.stable_subjects.clone(),
         layout: layout(&model),
     }
 }

@@ -13,6 +13,7 @@ pub use file::BaselineError;
 use quorate_manifest::units::Percent;
 use serde::{Serialize, Serializer};
 use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 /// The `failure` of a finding about input that is not understood.
@@ -49,6 +50,8 @@ pub struct Baseline {
     /// The comment lines at the top of the file.
     comments: Vec<String>,
     entries: Vec<Entry>,
+    /// What it calls the subjects whose names change.
+    stable_subjects: BTreeMap<String, String>,
 }
 
 /// An accepted finding. Its harm is the worst that is accepted.
@@ -140,18 +143,62 @@ impl GateFinding {
     }
 }
 
-/// The findings in the order of their keys, without those that a worse one covers.
-fn worst_of(findings: &[GateFinding]) -> Vec<&GateFinding> {
-    let mut all: Vec<&GateFinding> = findings.iter().collect();
-    all.sort_by_key(|&it| (it.key(), Reverse(it.harm)));
-    all.dedup_by(|next, kept| kept.covers(next));
-    all
-}
-
 impl Baseline {
     fn new(comments: Vec<String>, mut entries: Vec<Entry>) -> Self {
         entries.sort_by(|one, other| one.finding.cmp(&other.finding));
-        Self { comments, entries }
+        Self {
+            comments,
+            entries,
+            stable_subjects: BTreeMap::new(),
+        }
+    }
+
+    /// The same baseline for a run whose subjects have these stable names. An entry with the other
+    /// name counts for the stable one; if it is stale, it keeps the name that it has in the file.
+    #[must_use]
+    pub fn with_stable_subjects(
+        mut self,
+        stable_subjects: BTreeMap<String, String>,
+        findings: &[GateFinding],
+    ) -> Self {
+        self.stable_subjects = stable_subjects;
+        let findings = self.worst_of(findings);
+        let keys: BTreeSet<_> = findings.iter().map(GateFinding::key).collect();
+        let entries = self.entries.iter().map(|entry| {
+            let finding = self.stable(&entry.finding);
+            match keys.contains(&finding.key()) {
+                true => Entry {
+                    finding,
+                    ..entry.clone()
+                },
+                false => entry.clone(),
+            }
+        });
+        self.with_entries(entries.collect())
+    }
+
+    fn with_entries(&self, entries: Vec<Entry>) -> Self {
+        Self {
+            stable_subjects: self.stable_subjects.clone(),
+            ..Self::new(self.comments.clone(), entries)
+        }
+    }
+
+    fn stable(&self, finding: &GateFinding) -> GateFinding {
+        let subject = self.stable_subjects.get(&finding.subject);
+        GateFinding {
+            subject: subject.unwrap_or(&finding.subject).clone(),
+            failure: finding.failure.clone(),
+            harm: finding.harm,
+        }
+    }
+
+    /// The findings with stable subjects in the order of their keys, without those that a worse one covers.
+    fn worst_of(&self, findings: &[GateFinding]) -> Vec<GateFinding> {
+        let mut all = Vec::from_iter(findings.iter().map(|it| self.stable(it)));
+        all.sort_by(|one, other| (one.key(), other.harm).cmp(&(other.key(), one.harm)));
+        all.dedup_by(|next, kept| kept.covers(next));
+        all
     }
 
     /// The entries with the subject and the failure of a finding.
@@ -164,7 +211,8 @@ impl Baseline {
     /// The baseline that lists these findings. Entries keep their reasons; those without one get `reason`.
     #[must_use]
     pub fn updated(&self, findings: &[GateFinding], scope: GateScope, reason: &str) -> Self {
-        let entries = worst_of(findings).into_iter().map(|finding| {
+        let findings = self.worst_of(findings);
+        let entries = findings.iter().map(|finding| {
             let known = self.entries_of(finding);
             let covering = known.iter().find(|it| it.finding.covers(finding));
             let harm = match covering.map(|it| it.finding.harm) {
@@ -190,6 +238,6 @@ impl Baseline {
                 entries.push(old.clone());
             }
         }
-        Self::new(self.comments.clone(), entries)
+        self.with_entries(entries)
     }
 }

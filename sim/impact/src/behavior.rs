@@ -4,7 +4,7 @@ use crate::domain::{LossDomain, LossKind};
 use crate::evaluator::{Behavior, CauseKind, Fate, Replacement, VolumeMove};
 use crate::model::{Model, ModelPod};
 use crate::needs::demand;
-use quorate_kubernetes::software::replaces_like_stateful_set;
+use quorate_kubernetes::software::{recognize, replaces_like_stateful_set};
 use quorate_kubernetes::{JobRetry, OwnerKind};
 use quorate_manifest::time::Span;
 use quorate_placement::{Pod, Standing};
@@ -57,6 +57,9 @@ fn replacement(pod: &ModelPod<'_>) -> Replacement {
         ))
     };
     match pod.owner_kind() {
+        None if recognize(None, &pod.object.spec).any(|it| it.is_recreated) => {
+            Replacement::OnEviction
+        }
         None => never("no controller creates it again"),
         Some(OwnerKind::DaemonSet | OwnerKind::Node) => {
             never("such a pod can run only on its own node")
@@ -67,7 +70,7 @@ fn replacement(pod: &ModelPod<'_>) -> Replacement {
         {
             never("its template names the node")
         }
-        Some(OwnerKind::ReplicaSet) => Replacement::OnEviction,
+        Some(kind) if kind.is_like_replica_set() => Replacement::OnEviction,
         Some(OwnerKind::StatefulSet) => on_deletion("a StatefulSet"),
         Some(OwnerKind::Job) => match pod.controller.map(|job| job.retry) {
             Some(JobRetry::Within(_)) => Replacement::OnEviction,
@@ -87,7 +90,10 @@ fn doubt(model: &Model<'_>, id: usize) -> Option<String> {
     let claim = model
         .volumes(id)
         .find(|it| it.1.is_host_path && it.1.affinity.is_none());
-    if let Some(name) = claim.map(|it| it.0).or(model.spec(id).host_paths.first()) {
+    let spec = model.spec(id);
+    let has_only_logs = || recognize(pod.owner_kind(), spec).any(|it| it.logs_to_node);
+    let path = spec.host_paths.first().filter(|_| !has_only_logs());
+    if let Some(name) = claim.map(|it| it.0).or(path) {
         return Some(format!(
             "the data of its hostPath volume {name} stays on the lost node"
         ));

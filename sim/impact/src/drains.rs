@@ -58,7 +58,8 @@ pub(crate) fn blocked_drains(model: &Model<'_>) -> Vec<BlockedDrain> {
     blocked.collect()
 }
 
-fn is_evicted(model: &Model<'_>, pod: usize) -> bool {
+/// Whether a drain evicts a pod.
+pub(crate) fn is_evicted(model: &Model<'_>, pod: usize) -> bool {
     let kind = &model.workloads[model.pods[pod].workload].kind;
     let pod = DrainedPod {
         is_daemon: *kind == Some(OwnerKind::DaemonSet),

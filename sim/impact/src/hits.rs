@@ -104,7 +104,7 @@ impl<'m, 'a> Subjects<'m, 'a> {
         need.rto.unwrap_or(self.rto)
     }
 
-    fn hit(&self, need: &Need, what: &str, fate: &Fate, outcome: &LossOutcome) -> Hit {
+    pub(crate) fn hit(&self, need: &Need, what: &str, fate: &Fate, outcome: &LossOutcome) -> Hit {
         use LossVerdict::{DoesNotHold, Holds, NotJudged};
         let rto = self.rto_of(need);
         let (verdict, cause_kind, why) = match fate {

@@ -1,13 +1,23 @@
 //! What needs how many of which pods: workloads, clusters of known software, Services and budgets.
 
+mod data;
 mod group;
+mod groups;
 mod missing;
 mod outage;
 mod patterns;
+mod peers;
 mod selection;
+mod stable;
 
 #[cfg(test)]
+mod data_tests;
+#[cfg(test)]
 pub(crate) mod fixture;
+#[cfg(test)]
+mod group_tests;
+#[cfg(test)]
+mod openshift_tests;
 #[cfg(test)]
 mod production_tests;
 #[cfg(test)]
@@ -19,10 +29,11 @@ pub(crate) use selection::demand;
 use crate::model::Model;
 use crate::notes::some_of;
 use crate::options::LossOptions;
-use group::Groups;
+use crate::result::NotUnderstood;
+use groups::Groups;
 use outage::OutageRule;
-use patterns::Ignored;
-use std::collections::BTreeSet;
+use patterns::{Ignored, Unmatched};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The most workloads that a note names.
 const NAMED: usize = 5;
@@ -38,6 +49,10 @@ pub(crate) struct Needs {
     pub(crate) down_already: Vec<String>,
     /// Patterns that match nothing.
     pub(crate) cautions: Vec<String>,
+    /// The requirements among these, which a check can refuse.
+    pub(crate) unknowns: Vec<NotUnderstood>,
+    /// By the title of a workload, what a baseline calls it, if that differs.
+    pub(crate) stable_subjects: BTreeMap<String, String>,
     /// What is assumed about the workloads.
     pub(crate) notes: Vec<String>,
 }
@@ -46,9 +61,12 @@ impl Needs {
     pub(crate) fn of(model: &Model<'_>, options: &LossOptions) -> Self {
         let ignored = Ignored::of(options);
         let groups = Groups::of(model, options, &ignored);
+        let unmatched = Unmatched::of(model, groups.names(), &options.requirements, &ignored);
         let mut needs = Self {
             of_pod: vec![Vec::new(); model.pods.len()],
-            cautions: ignored.cautions(model, &options.requirements, groups.names()),
+            cautions: unmatched.cautions,
+            unknowns: unmatched.requirements,
+            stable_subjects: stable::subjects(model, &groups),
             notes: notes(model, &groups, options),
             ..Self::default()
         };

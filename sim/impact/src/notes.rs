@@ -198,8 +198,8 @@ fn about_cloud(model: &Model<'_>, evaluator: &Evaluator, options: &LossOptions) 
         )
     };
     let upgrade = any(|node| node.pool().is_some()).then(|| {
-        "An upgrade adds an equal node before it drains an old one, and the evicted pods are \
-         ready before the next drain."
+        "An upgrade adds an equal node before it drains an old one. Only a PodDisruptionBudget \
+         makes the next drain wait until the evicted pods are ready."
             .to_owned()
     });
     [nodes.to_owned(), growth]

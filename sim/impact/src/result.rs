@@ -3,6 +3,7 @@
 use crate::domain::LossKind;
 use crate::evaluator::CauseKind;
 use serde::Serialize;
+use std::collections::BTreeMap;
 
 /// All that is found about a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -28,6 +29,9 @@ pub struct Assessment {
     pub assumptions: Vec<String>,
     /// What is not understood, with every reason for an unknown verdict that is not a hit.
     pub unknowns: Vec<NotUnderstood>,
+    /// What a baseline calls the workloads whose names change, or that are members of a group.
+    #[serde(skip)]
+    pub stable_subjects: BTreeMap<String, String>,
     /// The nodes, in the order of their names.
     #[serde(skip)]
     pub layout: Vec<NodePlace>,

@@ -1,9 +1,14 @@
 //! The rolling upgrade of a pool: for each node in turn, an equal one is added, and the old one is
 //! drained and deleted.
 
+mod overlap;
+#[cfg(test)]
+mod tests;
+
 use crate::behavior::obstacle;
 use crate::cloud::twin;
 use crate::domain::LossDomain;
+use crate::drains::is_evicted;
 use crate::evaluator::{CauseKind, Fate, Loss, LossOutcome, Replacement};
 use crate::judge::Judge;
 use crate::needs::demand;
@@ -12,7 +17,6 @@ use crate::volumes::strand;
 use quorate_kubernetes::{Name, OwnerKind};
 use quorate_manifest::time::Span;
 use quorate_placement::{Cluster, Pod};
-use quorate_rules::DrainedPod;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A PodDisruptionBudget as it paces a drain.
@@ -23,6 +27,8 @@ struct Pace<'a> {
     pods: Vec<usize>,
     /// How many of them may be down at once. A budget that allows none is a blocked drain already.
     allowed: usize,
+    /// It allows none, so at most an operator releases its pods, when others are ready to take over.
+    is_exhausted: bool,
 }
 
 pub(crate) struct Upgrades<'j, 'm, 'a> {
@@ -43,6 +49,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
             Pace {
                 name,
                 line: budget.line,
+                is_exhausted: pods.len() <= needed,
                 pods,
                 allowed,
             }
@@ -65,6 +72,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
         let mut result = LossResult::harmless(pool, *self.judge.options.seeds.start());
         let (mut hits, mut lasting, mut stranded) =
             (Vec::new(), LossOutcome::default(), BTreeSet::new());
+        let mut evicted = BTreeMap::new();
         for node in &pool.nodes {
             for pods in self.batches(*node) {
                 let mut outcome = cluster.trial_with_new_nodes(|cluster| {
@@ -73,6 +81,8 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
                     outcome
                 });
                 hits.extend(subjects.hits(&outcome, Span::ZERO));
+                let fate_of = |id: &usize| outcome.fates.get(&model.scheduled(*id)).cloned();
+                evicted.extend(pods.iter().filter_map(|id| Some((*id, fate_of(id)?))));
                 outcome
                     .fates
                     .retain(|_, fate| !matches!(fate, Fate::Back(_)));
@@ -82,6 +92,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
         }
         // The pods that may not come back add up from node to node.
         hits.extend(subjects.hits(&lasting, Span::ZERO));
+        hits.extend(self.overlaps(pool, &evicted));
         hits.extend(self.blocking_budgets(pool, &lasting));
         result.add_hits(hits);
         result.waiting = subjects.waiting(&lasting);
@@ -95,13 +106,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
         let (judge, model) = (self.judge, self.judge.model);
         let (mut batches, mut evicted) = (BTreeMap::<usize, Vec<usize>>::new(), BTreeMap::new());
         for id in &model.pods_on[node] {
-            let owner = model.pods[*id].owner_kind();
-            let pod = DrainedPod {
-                is_daemon: owner == Some(&OwnerKind::DaemonSet),
-                is_static: owner == Some(&OwnerKind::Node),
-                is_finished: false,
-            };
-            if pod.is_evicted() {
+            if is_evicted(model, *id) {
                 let turn = self.budget_of.get(id).map_or(0, |budget| {
                     let count = evicted.entry(budget).or_insert(0);
                     *count += 1;

@@ -7,7 +7,15 @@ use quorate_manifest::units::Duration;
 use quorate_placement::Labels;
 
 const PREFIX: &str = "quorate.dev/";
-const KEYS: [&str; 5] = ["needs", "failover", "rto", "ephemeral", "budget"];
+const KEYS: [&str; 7] = [
+    "needs",
+    "failover",
+    "rto",
+    "ephemeral",
+    "budget",
+    "group",
+    "data",
+];
 
 /// Longer durations are typing mistakes, and their sums could overflow.
 const LONGEST: Span = Span::from_secs(365 * 86_400);
@@ -57,6 +65,10 @@ pub struct Declared {
     pub ephemeral: Option<bool>,
     /// Its PodDisruptionBudgets also state what it needs during a failure.
     pub budget_required: Option<bool>,
+    /// It serves together with the other workloads of its namespace that name this group.
+    pub group: Option<String>,
+    /// Its pods have data that must not be lost.
+    pub data_required: Option<bool>,
     /// A clause for each invalid annotation.
     pub mistakes: Vec<String>,
 }
@@ -89,6 +101,8 @@ impl Declared {
             rto: self.rto.or(weaker.rto),
             ephemeral: self.ephemeral.or(weaker.ephemeral),
             budget_required: self.budget_required.or(weaker.budget_required),
+            group: self.group.as_ref().or(weaker.group.as_ref()).cloned(),
+            data_required: self.data_required.or(weaker.data_required),
             mistakes: [&self.mistakes[..], &weaker.mistakes[..]].concat(),
         }
     }
@@ -115,8 +129,16 @@ impl Declared {
             "rto" => self.rto = Some(duration()?),
             "ephemeral" => self.ephemeral = Some(choice("true", "false")?),
             "budget" => self.budget_required = Some(choice("required", "drains")?),
+            "group" if is_name(&text) => self.group = Some(text),
+            "group" => return Err(expected("a name such as `ingesters`")),
+            "data" => self.data_required = Some(choice("required", "disposable")?),
             _ => return Err(format!("is not one of `{}`", KEYS.join("`, `"))),
         }
         Ok(())
     }
+}
+
+fn is_name(text: &str) -> bool {
+    let is_allowed = |it: char| it.is_ascii_alphanumeric() || matches!(it, '-' | '.' | '_');
+    !text.is_empty() && text.chars().all(is_allowed)
 }

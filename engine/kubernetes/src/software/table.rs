@@ -1,7 +1,7 @@
 //! The known software. `docs/reference/software.md` lists each row with its source.
 
-use super::Mark::{Key, Label, Named};
-use super::{Needed, Software};
+use super::Mark::{Key, Label, Named, Owner};
+use super::{Needed, ShardPlace, Shards, Software};
 use quorate_manifest::time::Span;
 
 /// The operators whose pods keep their names and their volumes.
@@ -16,17 +16,28 @@ pub(super) const DATA_STORES: &str = "activemq cassandra clickhouse cockroach co
     mosquitto mssql mysql nats neo4j opensearch percona pgvector postgis postgres prometheus \
     qdrant rabbitmq redis scylla solr timescale valkey vault zookeeper";
 
+/// The names of the images of databases.
+pub(super) const DATABASES: &str = "cassandra clickhouse clickhouse-server cockroach couchdb etcd \
+    influxdb mariadb mariadb-galera minio mongo mongodb mongodb-community-server mysql \
+    mysql-server neo4j percona percona-server pgvector postgis postgres postgresql \
+    postgresql-repmgr qdrant scylla spilo timescaledb timescaledb-ha";
+
 const ONE_POD: Software = Software {
     name: "",
     members: "pods",
     mark: Key(""),
+    namespaces: "",
     has_volume: None,
     cluster_label: None,
+    member_label: None,
+    shards: None,
     needs: Some(Needed::Pods(1)),
     failover: None,
     operator: &[],
     role_labels: &[],
     ephemeral: false,
+    is_recreated: false,
+    logs_to_node: false,
     releases_budget: false,
     assumes: None,
     source: "",
@@ -86,6 +97,34 @@ const VAULT: Software = Software {
 
 const MONITORING: Software = Software {
     source: "https://prometheus-operator.dev/docs/platform/high-availability/",
+    ..ONE_POD
+};
+
+/// Rook has one cluster in a namespace, and a Deployment for each daemon.
+const CEPH: Software = Software {
+    name: "Ceph",
+    cluster_label: Some("app"),
+    member_label: Some("ceph_daemon_id"),
+    source: "https://github.com/rook/rook/blob/master/design/ceph/ceph-managed-disruptionbudgets.md",
+    ..ONE_POD
+};
+
+const CEPH_AGENT: Software = Software {
+    name: "Ceph",
+    source: "https://github.com/rook/rook/blob/master/pkg/operator/ceph/cluster/nodedaemon/add.go",
+    ..EPHEMERAL
+};
+
+const REDIS_CLUSTER: Software = Software {
+    name: "Redis Cluster",
+    needs: None,
+    // The smallest cluster has three shards.
+    shards: Some(Shards {
+        across: ShardPlace::Pod,
+        redundant_from: 6,
+    }),
+    assumes: Some("each shard has a replica if there are at least six pods"),
+    source: "https://redis.io/topics/cluster-spec/",
     ..ONE_POD
 };
 
@@ -149,6 +188,92 @@ pub(super) static TABLE: &[Software] = &[
         mark: Label("elasticsearch.k8s.elastic.co/node-data_warm", "true"),
         ..ELASTICSEARCH
     },
+    // OpenShift's operator, which has a Deployment for each data node.
+    Software {
+        members: "master-eligible nodes",
+        mark: Label("es-node-master", "true"),
+        cluster_label: Some("cluster-name"),
+        needs: Some(Needed::Majority),
+        source: "https://elastic.co/docs/deploy-manage/distributed-architecture/discovery-cluster-formation/modules-discovery-voting",
+        ..ELASTICSEARCH
+    },
+    Software {
+        members: "data nodes",
+        mark: Label("es-node-data", "true"),
+        cluster_label: Some("cluster-name"),
+        source: "https://elastic.co/docs/deploy-manage/distributed-architecture/discovery-cluster-formation/modules-discovery-voting",
+        ..ELASTICSEARCH
+    },
+    Software {
+        members: "monitors",
+        mark: Label("app", "rook-ceph-mon"),
+        needs: Some(Needed::Majority),
+        ..CEPH
+    },
+    Software {
+        members: "OSDs",
+        mark: Label("app", "rook-ceph-osd"),
+        needs: None,
+        shards: Some(Shards {
+            across: ShardPlace::Node,
+            redundant_from: 3,
+        }),
+        assumes: Some("each pool survives the loss of one node if at least three nodes have OSDs"),
+        ..CEPH
+    },
+    Software {
+        members: "managers",
+        mark: Label("app", "rook-ceph-mgr"),
+        role_labels: &["mgr_role"],
+        logs_to_node: true,
+        ..CEPH
+    },
+    Software {
+        members: "metadata servers",
+        mark: Label("app", "rook-ceph-mds"),
+        cluster_label: Some("rook_file_system"),
+        // Rook runs a standby for each active server.
+        needs: Some(Needed::Percent(50)),
+        logs_to_node: true,
+        ..CEPH
+    },
+    Software {
+        mark: Label("app", "rook-ceph-rgw"),
+        cluster_label: None,
+        logs_to_node: true,
+        ..CEPH
+    },
+    Software {
+        mark: Label("app", "rook-ceph-crashcollector"),
+        ..CEPH_AGENT
+    },
+    Software {
+        mark: Label("app", "rook-ceph-exporter"),
+        ..CEPH_AGENT
+    },
+    // Mimir, Loki and Cortex, which have a StatefulSet for each zone.
+    Software {
+        name: "RolloutGroup",
+        mark: Key("rollout-group"),
+        cluster_label: Some("rollout-group"),
+        member_label: Some("zone"),
+        needs: None,
+        shards: Some(Shards {
+            across: ShardPlace::Workload,
+            redundant_from: 3,
+        }),
+        assumes: Some("zone-aware replication is enabled"),
+        source: "https://grafana.com/docs/mimir/latest/configure/configure-zone-aware-replication",
+        ..ONE_POD
+    },
+    Software {
+        mark: Named("redis-cluster"),
+        ..REDIS_CLUSTER
+    },
+    Software {
+        mark: Named("valkey-cluster"),
+        ..REDIS_CLUSTER
+    },
     Software {
         name: "RabbitMQ",
         mark: Named("rabbitmq"),
@@ -211,6 +336,30 @@ pub(super) static TABLE: &[Software] = &[
         mark: Key("rollouts-pod-template-hash"),
         role_labels: &["rollouts-pod-template-hash"],
         source: "https://github.com/argoproj/argo-rollouts/blob/master/pkg/apis/rollouts/v1alpha1/types.go",
+        ..ONE_POD
+    },
+    Software {
+        name: "OpenShift",
+        needs: None,
+        mark: Owner("DeploymentConfig.apps.openshift.io"),
+        source: "https://github.com/openshift/openshift-docs/blob/main/modules/deployments-deploymentconfigs.adoc",
+        ..ONE_POD
+    },
+    // Its budget counts these pods, because a drain does not evict static pods.
+    Software {
+        name: "OpenShift",
+        mark: Label("app", "guard"),
+        namespaces: "openshift-",
+        is_recreated: true,
+        source: "https://github.com/openshift/library-go/blob/master/pkg/operator/staticpod/controller/guard/manifests/guard-pod.yaml",
+        ..EPHEMERAL
+    },
+    Software {
+        name: "Operator Lifecycle Manager",
+        mark: Key("olm.catalogSource"),
+        is_recreated: true,
+        assumes: Some("it replaces an evicted catalog pod, as releases since May 2024 do"),
+        source: "https://github.com/operator-framework/operator-lifecycle-manager/issues/3208",
         ..ONE_POD
     },
     Software {

@@ -13,7 +13,8 @@ fn name(namespace: &str, name: &str) -> Name {
 fn manual_has_each_row_with_its_source() {
     let page = include_str!("../../../../docs/reference/software.md");
     for row in TABLE {
-        let (Mark::Label(mark, _) | Mark::Key(mark) | Mark::Named(mark)) = row.mark;
+        let (Mark::Label(mark, _) | Mark::Key(mark) | Mark::Named(mark) | Mark::Owner(mark)) =
+            row.mark;
         let source = format!("]({})", row.source);
         let is_row = |line: &str| [row.name, mark, &source].iter().all(|it| line.contains(it));
         assert!(page.lines().any(is_row), "{row:?}");
@@ -52,6 +53,29 @@ fn charts_are_recognized_by_their_templates() {
         objects.read(&mut object.to_string().as_bytes()).unwrap();
         let ((kind, _), controller) = objects.controllers.first_key_value().unwrap();
         assert_eq!(traits(kind, controller).needs, needs, "{object}");
+    }
+}
+
+#[test]
+fn databases_are_told_from_caches_and_tools() {
+    for (images, expected) in [
+        ("postgres:17", true),
+        ("registry.redhat.io/rhel9/postgresql-15@sha256:0", true),
+        ("istio/proxyv2 bitnami/mongodb", true),
+        ("shop/web postgres", false),
+        ("postgres-exporter", false),
+        ("mysql-operator", false),
+        ("redis", false),
+    ] {
+        let containers = images.split(' ').map(|image| crate::ContainerImage {
+            name: "main".to_owned(),
+            image: image.to_owned(),
+        });
+        let pod = PodSpec {
+            containers: containers.collect(),
+            ..PodSpec::default()
+        };
+        assert_eq!(is_database(&pod), expected, "{images}");
     }
 }
 
@@ -108,6 +132,8 @@ fn mistakes_are_named() {
             "workloads:\n- match: a\n  need: 2",
             "line 3: `need` is not one of",
         ),
+        ("workloads:\n- {match: a, group: a/b}", "must be a name"),
+        ("workloads:\n- {match: a, data: no}", "`disposable`"),
         ("workloads:\n- {match: a, needs: 150%}", "but it is `150%`"),
         (
             "workloads:\n- {match: a, failover: 30}",

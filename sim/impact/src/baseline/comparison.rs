@@ -1,6 +1,6 @@
 //! How the findings of a run differ from a baseline.
 
-use super::{Baseline, Entry, GateFinding, GateScope, Harm, NOT_UNDERSTOOD, worst_of};
+use super::{Baseline, Entry, GateFinding, GateScope, Harm, NOT_UNDERSTOOD};
 use crate::notes::some_of;
 use quorate_manifest::text::count_text;
 use quorate_pages::{PageBlock, PageTable, markdown_comment};
@@ -36,7 +36,8 @@ impl Baseline {
     #[must_use]
     pub fn compare(self, findings: &[GateFinding], scope: GateScope) -> Comparison {
         let mut result = Comparison::default();
-        for finding in worst_of(findings).into_iter().cloned() {
+        let findings = self.worst_of(findings);
+        for finding in findings.iter().cloned() {
             let known = self.entries_of(&finding);
             if let Some(entry) = self.accepting(&finding) {
                 result.accepted.push(Entry {
@@ -78,7 +79,8 @@ impl Comparison {
     /// Why a finding is accepted; none if it fails the check.
     #[must_use]
     pub fn reason(&self, finding: &GateFinding) -> Option<&str> {
-        Some(&self.baseline.as_ref()?.accepting(finding)?.reason)
+        let baseline = self.baseline.as_ref()?;
+        Some(&baseline.accepting(&baseline.stable(finding))?.reason)
     }
 
     /// Whether a baseline accepts every finding and has no stale entry.

@@ -100,6 +100,29 @@ fn entries_that_a_run_did_not_look_for_stay() {
 }
 
 #[test]
+fn update_renames_an_entry_that_a_stable_subject_replaces() {
+    let all = [finding("zone", Never)];
+    let renamed = |findings: &[GateFinding]| {
+        let subjects = [("web".to_owned(), "web-*".to_owned())].into();
+        written(&all, "known").with_stable_subjects(subjects, findings)
+    };
+    assert!(renamed(&all).compare(&all, ALL).is_unchanged());
+    let text = renamed(&all).updated(&all, ALL, "new").text();
+    assert_eq!(
+        text,
+        written(
+            &[GateFinding {
+                subject: "web-*".to_owned(),
+                ..all[0].clone()
+            }],
+            "known"
+        )
+        .text()
+    );
+    assert!(renamed(&[]).compare(&[], ALL).lines()[0].ends_with("removes: web (zone)."));
+}
+
+#[test]
 fn mistakes_are_named_with_their_line() {
     let entry = |fields: &str| format!("version: 1\naccepted:\n- {{subject: a, {fields}}}\n");
     for (text, line, part) in [

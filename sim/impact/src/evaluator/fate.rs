@@ -40,6 +40,8 @@ pub enum CauseKind {
     Webhook,
     /// A PodDisruptionBudget refuses an eviction.
     DrainBlocked,
+    /// Its data is only in pods that are lost or evicted.
+    DataLost,
 }
 
 impl Fate {

@@ -125,7 +125,7 @@ impl Evaluator {
     }
 
     /// Each of these pods that is in an ordered StatefulSet, with the next of them in the same set.
-    pub(super) fn successions<'p>(&self, pods: impl Iterator<Item = &'p Pod>) -> Vec<(Pod, Pod)> {
+    pub(crate) fn successions<'p>(&self, pods: impl Iterator<Item = &'p Pod>) -> Vec<(Pod, Pod)> {
         let pods = pods.filter_map(|pod| Some((*self.ordinals.get(pod)?, *pod)));
         let mut pods: Vec<_> = pods.collect();
         pods.sort_unstable();

@@ -106,6 +106,9 @@ impl<'a> Finder<'a> {
             CauseKind::Unschedulable => {
                 "Add capacity in other failure domains, or relax its scheduling rules."
             }
+            CauseKind::DataLost => {
+                "Give it a persistent volume, or set the annotation `quorate.dev/data` to `disposable`."
+            }
             CauseKind::Webhook => "Run the webhook in several failure domains.",
             CauseKind::DrainBlocked => "Add a replica, or let the budget allow one eviction.",
             _ => "Add replicas or spread them, in the way that the application supports.",

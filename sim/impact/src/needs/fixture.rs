@@ -2,7 +2,7 @@
 
 use crate::assess::assess_in;
 use crate::judge::Detail;
-use crate::{Assessment, Hit, LossOptions, LossVerdict, assess};
+use crate::{Assessment, Baseline, Check, GateScope, Hit, LossOptions, LossVerdict, assess};
 use quorate_kubernetes::Objects;
 use quorate_placement::label;
 use serde_json::{Value, json};
@@ -103,8 +103,17 @@ impl App {
         self.with(json!({"volumeClaimTemplates": [{"metadata": {"name": "data"}}]}))
     }
 
+    pub(crate) fn image(self, image: &str) -> Self {
+        self.pod(json!({"containers": [{"name": "main", "image": image}]}))
+    }
+
+    /// Pins it to the zone of a node.
+    pub(crate) fn beside(self, node: &str) -> Self {
+        self.pod(json!({"nodeSelector": {label::ZONE: zone(node)}}))
+    }
+
     pub(crate) fn in_zone_a(self) -> Self {
-        self.pod(json!({"nodeSelector": {label::ZONE: zone("a")}}))
+        self.beside("a")
     }
 }
 
@@ -215,7 +224,7 @@ impl Dump {
         if kind != "DaemonSet" {
             app["spec"]["replicas"] = nodes.split(' ').count().into();
         }
-        if app["apiVersion"] == "apps/v1" || kind == "Rollout" {
+        if app["apiVersion"] == "apps/v1" || kind == "Rollout" || kind == "ReplicationController" {
             self.0.push(app);
         }
         self
@@ -242,6 +251,11 @@ impl Dump {
             path,
             json!({"selector": labels(selector)}),
         ))
+    }
+
+    pub(crate) fn headless(self, path: &str, selector: &str) -> Self {
+        let spec = json!({"clusterIP": "None", "selector": labels(selector)});
+        self.and(object("v1/Service", path, spec))
     }
 
     pub(crate) fn budget(self, path: &str, selector: &str, field: &str, pods: u32) -> Self {
@@ -342,6 +356,24 @@ pub(crate) fn assess_checked(objects: &Objects, options: &LossOptions) -> Assess
         assert_eq!(same.hits, Vec::from_iter(hits), "{}", loss.name);
     }
     full
+}
+
+/// Whether a baseline of these subjects accepts all findings, if it has an entry for nodes and one for zones.
+pub(crate) fn accepts(subjects: &[&str], found: &Assessment) -> bool {
+    let entries = subjects.iter().flat_map(|subject| {
+        ["node", "zone"].map(|failure| json!({"subject": subject, "failure": failure, "recovery": "never", "reason": "known"}))
+    });
+    let text = json!({"version": "1", "accepted": Vec::from_iter(entries)}).to_string();
+    let findings = Check::default().findings(found);
+    assert!(!findings.is_empty());
+    let baseline = Baseline::read(&text).unwrap();
+    let baseline = baseline.with_stable_subjects(found.stable_subjects.clone(), &findings);
+    let scope = GateScope {
+        is_complete: true,
+        has_unknowns: false,
+    };
+    let comparison = baseline.compare(&findings, scope);
+    findings.iter().all(|it| comparison.reason(it).is_some())
 }
 
 pub(crate) fn mount(claim: &str) -> Value {

@@ -1,26 +1,30 @@
-//! Pods that serve together: a workload, or all workloads with one role in a cluster of known software.
+//! Pods that serve together: a workload, or all workloads with one role in an application.
 
+use super::data::{self, Storage};
 use super::outage::{Leader, Need, OutageRule};
-use super::patterns::Ignored;
 use crate::evaluator::{CauseKind, Fate};
-use crate::model::{Model, ModelWorkload, WorkloadKey, owners};
+use crate::model::{Model, ModelWorkload};
 use crate::options::LossOptions;
 use quorate_kubernetes::software::{self, Declared, Needed, Software};
-use quorate_kubernetes::{Name, OwnerKind, Pod, PodSpec};
+use quorate_kubernetes::{Name, OwnerKind, PodSpec};
 use quorate_manifest::text::count_text;
-use std::collections::BTreeMap;
+
+/// The kind in the title of a group that is not known software.
+pub(super) const GROUP: &str = "Group";
 
 pub(super) struct Group {
-    kind: String,
-    name: Name,
+    pub(super) kind: String,
+    pub(super) name: Name,
     line: usize,
     pub(super) software: Option<&'static Software>,
     pub(super) declared: Declared,
     pub(super) workloads: Vec<usize>,
+    /// The other workloads that may have the same data.
+    pub(super) peers: Vec<usize>,
     /// The pods that it should have, including those that are not ready.
     pub(super) members: usize,
     /// The ready pods of the operator that its failover needs.
-    operator: Option<Vec<usize>>,
+    pub(super) operator: Option<Vec<usize>>,
     /// Why each pod of an overlay that has no node did not get one.
     pub(super) unplaced: Vec<String>,
     pub(super) is_ignored: bool,
@@ -29,80 +33,8 @@ pub(super) struct Group {
     pub(super) is_needed: bool,
 }
 
-pub(super) struct Groups {
-    pub(super) all: Vec<Group>,
-    /// By workload, the group of its first role.
-    pub(super) of_workload: Vec<usize>,
-}
-
-impl Groups {
-    pub(super) fn of(model: &Model<'_>, options: &LossOptions, ignored: &Ignored) -> Self {
-        let mut groups = Self {
-            all: Vec::new(),
-            of_workload: Vec::new(),
-        };
-        let pending = pending(model);
-        let (mut clusters, mut operators, no_pod) =
-            (BTreeMap::new(), BTreeMap::new(), PodSpec::default());
-        for (id, workload) in model.workloads.iter().enumerate() {
-            let pending = pending.get(&(workload.kind.clone(), workload.name.clone()));
-            let pending = pending.map_or(&[][..], Vec::as_slice);
-            let bound = workload.pods.first().map(|it| model.spec(*it));
-            let spec = bound
-                .or(pending.first().map(|it| &*it.spec))
-                .unwrap_or(&no_pod);
-            let mut rows: Vec<_> = software::recognize(workload.kind.as_ref(), spec)
-                .map(Some)
-                .collect();
-            rows.resize(rows.len().max(1), None);
-            for row in rows {
-                let mut group = Group::of(model, id, spec, options);
-                group.software = row;
-                group.members = members(model, workload, pending.len());
-                group.unplaced = pending
-                    .iter()
-                    .filter_map(|it| it.unplaced.clone())
-                    .collect();
-                group.is_ignored = ignored.matches(&group.kind, &group.name);
-                group.operator = row.filter(|it| !it.operator.is_empty()).map(|row| {
-                    operators
-                        .entry(row.name)
-                        .or_insert_with(|| operator(model, row))
-                        .clone()
-                });
-                let mut at = groups.all.len();
-                if let Some(row) = row
-                    && let Some(cluster) = row
-                        .cluster_label
-                        .and_then(|it| spec.template.labels.get(it))
-                {
-                    group.kind = row.name.to_owned();
-                    group.name = workload.name.sibling(cluster);
-                    group.is_ignored |= ignored.matches(row.name, &group.name);
-                    group.declare(&options.requirements.of(row.name, &group.name));
-                    at = *clusters.entry((group.title(), row.members)).or_insert(at);
-                }
-                groups.of_workload.resize(id + 1, at);
-                match groups.all.get_mut(at) {
-                    Some(cluster) => cluster.join(group),
-                    None => groups.all.push(group),
-                }
-            }
-        }
-        groups
-    }
-
-    /// The kind and the name of each.
-    pub(super) fn names(&self) -> Vec<(&str, &Name)> {
-        self.all
-            .iter()
-            .map(|it| (it.kind.as_str(), &it.name))
-            .collect()
-    }
-}
-
 impl Group {
-    fn of(model: &Model<'_>, id: usize, spec: &PodSpec, options: &LossOptions) -> Self {
+    pub(super) fn of(model: &Model<'_>, id: usize, spec: &PodSpec, options: &LossOptions) -> Self {
         let workload = &model.workloads[id];
         let kind = workload.title.split(' ').next().unwrap_or_default();
         let owner = workload.object.and_then(|it| it.owner.as_ref());
@@ -115,6 +47,7 @@ impl Group {
             software: None,
             declared: Declared::default(),
             workloads: vec![id],
+            peers: Vec::new(),
             members: 0,
             operator: None,
             unplaced: Vec::new(),
@@ -138,7 +71,7 @@ impl Group {
     }
 
     /// Adds what a source of higher precedence says.
-    fn declare(&mut self, stronger: &Declared) {
+    pub(super) fn declare(&mut self, stronger: &Declared) {
         self.declared = stronger.or(&self.declared);
         if let Some(is_ephemeral) = self.declared.ephemeral {
             (self.is_ephemeral, self.is_needed) = (is_ephemeral, !is_ephemeral);
@@ -147,8 +80,10 @@ impl Group {
         }
     }
 
-    fn join(&mut self, other: Self) {
+    pub(super) fn join(&mut self, other: Self) {
+        let objectives = [self.declared.rto, other.declared.rto];
         self.declared = self.declared.or(&other.declared);
+        self.declared.rto = objectives.into_iter().flatten().min();
         self.workloads.extend(other.workloads);
         self.members += other.members;
         self.unplaced.extend(other.unplaced);
@@ -161,6 +96,11 @@ impl Group {
         format!("{} {}", self.kind, self.name)
     }
 
+    /// Whether neither the table nor the user says what it needs.
+    pub(super) fn is_plain(&self) -> bool {
+        self.software.is_none() && self.declared.needs.is_none() && !self.is_ephemeral
+    }
+
     fn needs(&self) -> Option<Needed> {
         self.declared
             .needs
@@ -169,10 +109,9 @@ impl Group {
 
     /// What is declared, completed from the table.
     pub(super) fn traits(&self) -> Declared {
+        let is_known = self.is_cluster() || self.workloads.len() > 1;
         Declared {
-            needs: self
-                .needs()
-                .or(self.is_cluster().then_some(Needed::Pods(1))),
+            needs: self.needs().or(is_known.then_some(Needed::Pods(1))),
             ephemeral: Some(self.is_ephemeral),
             ..self.declared.clone()
         }
@@ -182,6 +121,7 @@ impl Group {
     pub(super) fn is_cluster(&self) -> bool {
         self.needs() == Some(Needed::Majority)
             || self.declared.failover.is_some()
+            || self.declared.group.is_some()
             || self
                 .software
                 .is_some_and(|it| it.failover.is_some() || it.cluster_label.is_some())
@@ -220,33 +160,55 @@ impl Group {
         let needed = share
             .map_or(0, |it| Needed::Percent(it).of(pods.len()))
             .max(own);
-        let owner = model.pods[pods[0]].object.owner.as_ref();
-        let is_set = self.members > 1 && owner.is_some_and(|it| software::is_stateful(&it.kind));
-        let rule = match self.needs() {
-            Some(Needed::Majority) if needed == own => {
-                let members = self
-                    .software
-                    .map(|it| format!("{} {}", it.name, it.members));
-                OutageRule::Majority(format!(
-                    "{} {}",
-                    self.members,
-                    members.as_deref().unwrap_or("members")
-                ))
-            }
-            None if is_set => OutageRule::MaybeMajority {
-                members: self.members,
-                rto: self.declared.rto.unwrap_or(options.rto),
-            },
-            _ => OutageRule::Count,
-        };
+        let is_replicated = self.needs().is_some() || self.is_cluster();
+        let peers = self.peers.iter().map(|it| &model.workloads[*it].pods);
         Need {
             subject: self.title(),
             line: self.line,
             leader: self.leader(model, &pods),
+            rule: self.rule(model, &pods, needed == own, options),
+            storage: Storage::of(model, &pods, self.declared.data_required, is_replicated),
+            peers: peers.flat_map(|it| model.serving(it)).collect(),
             pods,
             needed,
             rto: self.declared.rto,
-            rule,
+        }
+    }
+
+    /// `is_own` says that no flag asks for more pods than the group itself needs.
+    fn rule(
+        &self,
+        model: &Model<'_>,
+        pods: &[usize],
+        is_own: bool,
+        options: &LossOptions,
+    ) -> OutageRule {
+        match self.needs() {
+            Some(Needed::Majority) if is_own => {
+                let members = self
+                    .software
+                    .map(|it| format!("{} {}", it.name, it.members));
+                let members = members.as_deref().unwrap_or("members");
+                return OutageRule::Majority(format!("{} {members}", self.members));
+            }
+            Some(_) => return OutageRule::Count,
+            None => {}
+        }
+        let (members, rto) = (self.members, self.declared.rto.unwrap_or(options.rto));
+        if let Some(shards) = self.software.and_then(|it| it.shards)
+            && let Some(shards) = data::Replicas::of(model, pods, members, shards)
+        {
+            return OutageRule::MaybeShard { shards, rto };
+        }
+        let is_set = match self.workloads[..] {
+            [_] => model.pods[pods[0]]
+                .owner_kind()
+                .is_some_and(software::is_stateful),
+            _ => pods.iter().any(|it| data::may_have_data(model, *it)),
+        };
+        match is_set && members > 1 {
+            true => OutageRule::MaybeMajority { members, rto },
+            false => OutageRule::Count,
         }
     }
 
@@ -272,35 +234,6 @@ impl Group {
     }
 }
 
-/// The pods without a node, by workload.
-fn pending<'a>(model: &Model<'a>) -> BTreeMap<WorkloadKey, Vec<&'a Pod>> {
-    let mut found = BTreeMap::<_, Vec<_>>::new();
-    for (name, pod) in &model.objects.pods {
-        let has_node = pod
-            .node
-            .as_ref()
-            .is_some_and(|it| model.objects.nodes.contains_key(it));
-        if !has_node && !pod.has_ended {
-            found
-                .entry(owners(model.objects, name, pod).1)
-                .or_default()
-                .push(pod);
-        }
-    }
-    found
-}
-
-fn members(model: &Model<'_>, workload: &ModelWorkload<'_>, pending: usize) -> usize {
-    let is_stateful = workload.kind.as_ref().is_some_and(software::is_stateful);
-    let counts = |id: &&usize| is_stateful || !model.pods[**id].object.is_terminating;
-    let seen = workload.pods.iter().filter(counts).count() + pending;
-    match workload.object.filter(|it| it.has_replicas) {
-        Some(object) if is_stateful && object.replicas > 0 => seen.max(object.replicas as usize),
-        Some(object) => object.replicas as usize,
-        None => seen,
-    }
-}
-
 /// Whether its pods serve only their own nodes. Host ports suggest that they take traffic.
 fn is_agent(workload: &ModelWorkload<'_>, spec: &PodSpec) -> bool {
     let mut ports = spec.template.host_ports.iter();
@@ -310,16 +243,4 @@ fn is_agent(workload: &ModelWorkload<'_>, spec: &PodSpec) -> bool {
         Some(OwnerKind::DaemonSet) => !takes_traffic,
         _ => false,
     }
-}
-
-fn operator(model: &Model<'_>, software: &Software) -> Vec<usize> {
-    let deployments = model
-        .workloads
-        .iter()
-        .filter(|it| it.kind == Some(OwnerKind::Deployment));
-    let own = deployments.filter(|it| {
-        let spec = it.pods.first().map(|pod| model.spec(*pod));
-        spec.is_some_and(|spec| software.is_operator(&it.name.name, spec))
-    });
-    own.flat_map(|it| model.serving(&it.pods)).collect()
 }

@@ -1,6 +1,6 @@
 //! Workloads that do not have the pods that their objects describe.
 
-use super::group::Groups;
+use super::groups::Groups;
 use super::outage::Need;
 use super::patterns::Ignored;
 use crate::evaluator::{CauseKind, Fate};

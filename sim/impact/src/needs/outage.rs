@@ -1,5 +1,6 @@
 //! When one need is met again, given what becomes of its pods.
 
+use super::data::{Replicas, Storage};
 use crate::evaluator::{CauseKind, Fate};
 use quorate_manifest::quorum::quorum;
 use quorate_manifest::time::Span;
@@ -18,6 +19,9 @@ pub(crate) struct Need {
     pub(crate) rto: Option<Span>,
     pub(super) rule: OutageRule,
     pub(super) leader: Option<Leader>,
+    pub(super) storage: Storage,
+    /// The ready pods of other workloads that may have the same data.
+    pub(super) peers: Vec<usize>,
 }
 
 #[derive(Default)]
@@ -29,6 +33,8 @@ pub(super) enum OutageRule {
     Majority(String),
     /// It may need a majority of its members within the objective.
     MaybeMajority { members: usize, rto: Span },
+    /// It may need a shard whose replicas are all lost, within the objective.
+    MaybeShard { shards: Replicas, rto: Span },
     /// It selects pods by a label that one of their siblings may get.
     Role { siblings: Vec<usize>, rto: Span },
     /// It is not met, whatever is lost.
@@ -83,14 +89,37 @@ impl Need {
         if let OutageRule::Unmet(outage) = &self.rule {
             return Some(outage.clone());
         }
+        let mut outage = self
+            .data_loss(fate_of)
+            .or_else(|| self.downtime(fate_of, noticed))?;
+        if matches!(outage.fate, Fate::Never(kind, _) if kind != CauseKind::ControlPlane)
+            && self.peers.iter().any(|it| fate_of(*it).is_none())
+        {
+            outage.fate = Fate::Unknown("similar workloads keep running, but they may have other data; if they have the same, give all of them one value of the annotation `quorate.dev/group`".to_owned());
+        }
+        Some(outage)
+    }
+
+    fn data_loss(&self, fate_of: FateOf<'_, '_>) -> Option<Outage> {
+        (self.storage != Storage::Lasting && self.left(fate_of) == 0).then(|| Outage {
+            what: "loses its data".to_owned(),
+            fate: Fate::Never(
+                CauseKind::DataLost,
+                "it has no persistent volume".to_owned(),
+            ),
+        })
+    }
+
+    fn downtime(&self, fate_of: FateOf<'_, '_>, noticed: Span) -> Option<Outage> {
         let failover = self
             .leader
             .as_ref()
             .and_then(|it| it.outage(fate_of, noticed));
-        let all = [self.doubt(fate_of), failover, self.shortage(fate_of)];
+        let doubt = self.data_doubt(fate_of).or_else(|| self.doubt(fate_of));
+        let all = [doubt, failover, self.shortage(fate_of)];
         // A recovery that is certainly too late is worse than any doubt.
         let is_certain = |it: &Outage| match self.rule {
-            OutageRule::MaybeMajority { rto, .. } => {
+            OutageRule::MaybeMajority { rto, .. } | OutageRule::MaybeShard { rto, .. } => {
                 matches!(it.fate, Fate::Back(time) if time > rto)
             }
             _ => false,
@@ -138,15 +167,37 @@ impl Need {
         Some(Outage { what, fate })
     }
 
+    fn data_doubt(&self, fate_of: FateOf<'_, '_>) -> Option<Outage> {
+        (self.storage == Storage::InPods && self.left(fate_of) < self.pods.len()).then(|| Outage {
+            what: "may lose its data".to_owned(),
+            fate: Fate::Unknown("it has no persistent volume; if its pods replicate the data, set the annotation `quorate.dev/needs`".to_owned()),
+        })
+    }
+
     fn doubt(&self, fate_of: FateOf<'_, '_>) -> Option<Outage> {
-        let OutageRule::MaybeMajority { members, rto } = self.rule else {
-            return None;
+        let (fate, members, rto, why) = match &self.rule {
+            OutageRule::MaybeMajority { members, rto } => (
+                recovery(&self.pods, quorum(*members).min(self.pods.len()), fate_of)?,
+                *members,
+                rto,
+                "it may need a majority; set the annotation `quorate.dev/needs` to `majority` or to a number",
+            ),
+            OutageRule::MaybeShard { shards, rto } => {
+                let places = shards.places.iter();
+                let places = Vec::from_iter(places.map(|it| recovery(it, it.len(), fate_of)));
+                (
+                    Fate::of_group(places.iter().map(Option::as_ref), shards.needed)?,
+                    shards.members,
+                    rto,
+                    "the lost pods may have too many replicas of one shard; if they cannot, set the annotation `quorate.dev/needs` to a number",
+                )
+            }
+            _ => return None,
         };
-        let fate = recovery(&self.pods, quorum(members).min(self.pods.len()), fate_of)?;
-        let is_back = matches!(fate, Fate::Back(time) if time <= rto);
+        let is_back = matches!(fate, Fate::Back(time) if time <= *rto);
         (!is_back).then(|| Outage {
             what: format!("keeps {} of {members} pods", self.left(fate_of)),
-            fate: Fate::Unknown("it may need a majority; set the annotation `quorate.dev/needs` to `majority` or to a number".to_owned()),
+            fate: Fate::Unknown(why.to_owned()),
         })
     }
 }

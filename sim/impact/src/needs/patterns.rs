@@ -2,6 +2,7 @@
 
 use crate::model::Model;
 use crate::options::LossOptions;
+use crate::result::NotUnderstood;
 use quorate_kubernetes::Name;
 use quorate_kubernetes::software::{Pattern, Requirements};
 use quorate_manifest::diagnostic::nearest;
@@ -22,40 +23,56 @@ impl Ignored {
     pub(super) fn matches(&self, kind: &str, name: &Name) -> bool {
         self.0.iter().any(|it| it.matches(kind, name))
     }
+}
 
-    /// A sentence for each pattern that has no effect. `names` has the kinds and names of the groups.
-    pub(super) fn cautions<'m>(
-        &self,
+/// The patterns that have no effect.
+#[derive(Default)]
+pub(super) struct Unmatched {
+    /// A sentence for each.
+    pub(super) cautions: Vec<String>,
+    /// Those of requirements: a renamed workload would lose its requirement, and pass.
+    pub(super) requirements: Vec<NotUnderstood>,
+}
+
+impl Unmatched {
+    /// `names` has the kinds and names of the groups.
+    pub(super) fn of<'m>(
         model: &'m Model<'_>,
-        requirements: &Requirements,
         mut names: Vec<(&'m str, &'m Name)>,
-    ) -> Vec<String> {
+        requirements: &Requirements,
+        ignored: &Ignored,
+    ) -> Self {
+        let objects = model.objects;
+        // A controller may have no pods at the moment.
+        let is_for_no_controller = |pattern: &Pattern| {
+            let mut controllers = objects.controllers.keys();
+            !controllers.any(|(kind, name)| pattern.matches(&kind.to_string(), name))
+        };
         let workloads = model.workloads.iter();
         names.extend(workloads.filter_map(|it| Some((it.title.split(' ').next()?, &it.name))));
-        let unmatched = requirements.patterns().filter_map(|pattern| {
-            let hint = hint(pattern, &names)?;
-            Some(format!(
-                "The requirements for `{pattern}` match no workload.{hint}"
-            ))
-        });
-        let mut cautions: Vec<String> = unmatched.collect();
-        names.extend(model.objects.services.keys().map(|it| ("Service", it)));
-        names.extend(
-            model
-                .objects
-                .budgets
-                .keys()
-                .map(|it| ("PodDisruptionBudget", it)),
-        );
-        for pattern in &self.0 {
-            let mut controllers = model.objects.controllers.keys();
-            if let Some(hint) = hint(pattern, &names)
-                && !controllers.any(|(kind, name)| pattern.matches(&kind.to_string(), name))
-            {
-                cautions.push(format!("`--ignore {pattern}` matches nothing.{hint}"));
+        let mut found = Self::default();
+        for pattern in requirements.patterns() {
+            if let Some(hint) = hint(pattern, &names).filter(|_| is_for_no_controller(pattern)) {
+                let subject = format!("the requirements for `{pattern}`");
+                let why = format!("The requirements for `{pattern}` match no workload{hint}");
+                found.cautions.push(format!("{why}."));
+                found.requirements.push(NotUnderstood {
+                    subject,
+                    why,
+                    line: 0,
+                    changes_verdict: false,
+                });
             }
         }
-        cautions
+        names.extend(objects.services.keys().map(|it| ("Service", it)));
+        names.extend(objects.budgets.keys().map(|it| ("PodDisruptionBudget", it)));
+        for pattern in &ignored.0 {
+            if let Some(hint) = hint(pattern, &names).filter(|_| is_for_no_controller(pattern)) {
+                let caution = format!("`--ignore {pattern}` matches nothing{hint}.");
+                found.cautions.push(caution);
+            }
+        }
+        found
     }
 }
 
@@ -77,7 +94,7 @@ fn hint(pattern: &Pattern, names: &[(&str, &Name)]) -> Option<String> {
     });
     Some(
         meant
-            .map(|it| format!(" Did you mean `{it}`?"))
+            .map(|it| format!(" (did you mean `{it}`?)"))
             .unwrap_or_default(),
     )
 }

@@ -1,12 +1,13 @@
 //! What Services and PodDisruptionBudgets need of the pods that they select.
 
-use super::group::{Group, Groups};
+use super::group::Group;
+use super::groups::Groups;
 use super::outage::{Need, OutageRule};
 use super::patterns::Ignored;
 use crate::model::Model;
 use crate::options::LossOptions;
 use quorate_kubernetes::software::{self, Declared};
-use quorate_kubernetes::{Name, OwnerKind, PodDisruptionBudget, Service, ServiceType};
+use quorate_kubernetes::{Name, PodDisruptionBudget, Service, ServiceType};
 use quorate_manifest::time::Span;
 use quorate_placement::LabelSelector;
 
@@ -128,7 +129,7 @@ impl<'m, 'a> Selection<'m, 'a> {
             needed: 1,
             rto,
             rule,
-            leader: None,
+            ..Need::default()
         }
     }
 
@@ -143,8 +144,14 @@ impl<'m, 'a> Selection<'m, 'a> {
 
     /// Whether it picks a part of a cluster whose own need already tells when it serves.
     fn is_covered(&self, is_headless: bool) -> bool {
+        let mut rows = self.groups.iter().map(|it| it.software);
+        let is_member = rows.all(|row| {
+            let label = row.and_then(|it| it.member_label);
+            self.has_key(|it| Some(it) == label)
+        });
         self.groups.iter().all(|it| it.is_cluster())
             && (is_headless
+                || is_member
                 || self.has_key(|it| IDENTITY.contains(&it) || software::is_role_label(it))
                 || self.role_siblings().is_some())
     }
@@ -162,7 +169,7 @@ impl<'m, 'a> Selection<'m, 'a> {
         let first = &self.model.pods[self.pods[0]];
         let is_in_template = match first.controller {
             Some(controller) => self.selector.matches(&controller.pod.template.labels),
-            None => first.object.owner.as_ref()?.kind == OwnerKind::ReplicaSet,
+            None => first.object.owner.as_ref()?.kind.is_like_replica_set(),
         };
         if is_in_template || self.groups.len() > 1 || self.has_key(|it| IDENTITY.contains(&it)) {
             return None;

@@ -1,5 +1,5 @@
 use super::fixture::*;
-use crate::{LossOptions, LossVerdict};
+use crate::{Answer, Assessment, Check, LossOptions, LossVerdict};
 use quorate_kubernetes::software::Requirements;
 use serde_json::json;
 
@@ -224,7 +224,27 @@ fn file_overrides_annotations_and_names_entries_without_effect() {
         ..LossOptions::default()
     });
     expect(&found, &[]);
-    assert!(found.cautions[0].ends_with("match no workload. Did you mean `shop/web`?"));
+    assert!(found.cautions[0].ends_with("match no workload (did you mean `shop/web`?)."));
+    assert_eq!(strict_verdict(&found), LossVerdict::NotJudged);
+    assert_eq!(found.verdict, LossVerdict::Holds);
+}
+
+fn strict_verdict(found: &Assessment) -> LossVerdict {
+    let check = Check {
+        fail_on_unknown: true,
+        ..Check::default()
+    };
+    Answer::checked(found, "dump", &[], check).verdict()
+}
+
+#[test]
+fn requirement_for_a_workload_that_is_scaled_to_zero_passes_a_strict_check() {
+    let idle = deployment("shop/idle").with(json!({"replicas": 0}));
+    let found = small().and(idle.0).assess_with(&LossOptions {
+        requirements: Requirements::read("workloads: [{match: shop/idle, rto: 1m}]").unwrap(),
+        ..LossOptions::default()
+    });
+    assert_eq!(strict_verdict(&found), LossVerdict::Holds);
 }
 
 #[test]
@@ -250,7 +270,7 @@ fn ignore_takes_patterns_and_says_when_one_matches_nothing() {
     assert_eq!(found.verdict, LossVerdict::DoesNotHold);
     assert_eq!(
         found.cautions[0],
-        "`--ignore kafak` matches nothing. Did you mean `kafka`?"
+        "`--ignore kafak` matches nothing (did you mean `kafka`?)."
     );
 }
 

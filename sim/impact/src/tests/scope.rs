@@ -41,6 +41,16 @@ fn providers_are_lost_one_at_a_time_although_they_share_a_zone_name() {
 }
 
 #[test]
+fn providers_of_claudie_are_known() {
+    let mut all = complete(&[web("b1")]);
+    for (node, provider) in all.iter_mut().zip(["a", "a", "b"]) {
+        node["metadata"]["labels"]["claudie.io/provider-instance"] = provider.into();
+    }
+    let found = assessed_with(&all, |it| it.survive = vec![LossKind::Provider]);
+    assert!(expect(&found, "provider-b", Holds, "recovers after").required);
+}
+
+#[test]
 fn single_zone_and_unready_node_are_named() {
     let mut all = complete(&[web("a1")]);
     all[2]["status"]["conditions"] = json!([]);

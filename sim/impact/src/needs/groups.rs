@@ -1,0 +1,141 @@
+//! Finds the workloads that serve together.
+
+use super::group::{GROUP, Group};
+use super::patterns::Ignored;
+use super::peers::{self, Peers};
+use crate::model::{Model, ModelWorkload, WorkloadKey, owners};
+use crate::options::LossOptions;
+use quorate_kubernetes::software::{self, Software};
+use quorate_kubernetes::{Name, OwnerKind, Pod, PodSpec};
+use std::collections::BTreeMap;
+
+pub(super) struct Groups {
+    pub(super) all: Vec<Group>,
+    /// By workload, the group of its first role.
+    pub(super) of_workload: Vec<usize>,
+}
+
+impl Groups {
+    pub(super) fn of(model: &Model<'_>, options: &LossOptions, ignored: &Ignored) -> Self {
+        let mut groups = Self {
+            all: Vec::new(),
+            of_workload: Vec::new(),
+        };
+        let (pending, peers) = (pending(model), peers::find(model));
+        let (mut clusters, mut operators, no_pod) =
+            (BTreeMap::new(), BTreeMap::new(), PodSpec::default());
+        for (id, workload) in model.workloads.iter().enumerate() {
+            let pending = pending.get(&(workload.kind.clone(), workload.name.clone()));
+            let pending = pending.map_or(&[][..], Vec::as_slice);
+            let bound = workload.pods.first().map(|it| model.spec(*it));
+            let spec = bound
+                .or(pending.first().map(|it| &*it.spec))
+                .unwrap_or(&no_pod);
+            let mut rows: Vec<_> = software::recognize(workload.kind.as_ref(), spec)
+                .map(Some)
+                .collect();
+            rows.resize(rows.len().max(1), None);
+            for row in rows {
+                let mut group = Group::of(model, id, spec, options);
+                group.software = row;
+                group.members = members(model, workload, pending.len());
+                group.unplaced = pending
+                    .iter()
+                    .filter_map(|it| it.unplaced.clone())
+                    .collect();
+                group.is_ignored = ignored.matches(&group.kind, &group.name);
+                group.operator = row.filter(|it| !it.operator.is_empty()).map(|row| {
+                    operators
+                        .entry(row.name)
+                        .or_insert_with(|| operator(model, row))
+                        .clone()
+                });
+                let mut at = groups.all.len();
+                let peers = peers.get(&id).filter(|_| group.is_plain());
+                if let Some((kind, name)) = shared_name(&group, spec, peers) {
+                    group.kind = kind.to_owned();
+                    group.name = name;
+                    group.is_ignored |= ignored.matches(kind, &group.name);
+                    group.declare(&options.requirements.of(kind, &group.name));
+                    let role = row.map(|it| it.members);
+                    at = *clusters.entry((group.title(), role)).or_insert(at);
+                } else if let Some(Peers::Possible(others)) = peers {
+                    group.peers.clone_from(others);
+                }
+                groups.of_workload.resize(id + 1, at);
+                match groups.all.get_mut(at) {
+                    Some(cluster) => cluster.join(group),
+                    None => groups.all.push(group),
+                }
+            }
+        }
+        groups
+    }
+
+    /// The kind and the name of each.
+    pub(super) fn names(&self) -> Vec<(&str, &Name)> {
+        self.all
+            .iter()
+            .map(|it| (it.kind.as_str(), &it.name))
+            .collect()
+    }
+}
+
+/// The kind and the name that a workload shares with the others of its application.
+fn shared_name(
+    group: &Group,
+    spec: &PodSpec,
+    peers: Option<&Peers<'_>>,
+) -> Option<(&'static str, Name)> {
+    let cluster = || {
+        let row = group.software?;
+        Some((row.name, spec.template.labels.get(row.cluster_label?)?))
+    };
+    let (kind, name) = match (&group.declared.group, peers) {
+        (Some(name), _) => (GROUP, name),
+        (None, Some(Peers::Replicas(service))) => (GROUP, &service.name),
+        _ => cluster()?,
+    };
+    Some((kind, group.name.sibling(name)))
+}
+
+/// The pods without a node, by workload.
+fn pending<'a>(model: &Model<'a>) -> BTreeMap<WorkloadKey, Vec<&'a Pod>> {
+    let mut found = BTreeMap::<_, Vec<_>>::new();
+    for (name, pod) in &model.objects.pods {
+        let has_node = pod
+            .node
+            .as_ref()
+            .is_some_and(|it| model.objects.nodes.contains_key(it));
+        if !has_node && !pod.has_ended {
+            found
+                .entry(owners(model.objects, name, pod).1)
+                .or_default()
+                .push(pod);
+        }
+    }
+    found
+}
+
+fn members(model: &Model<'_>, workload: &ModelWorkload<'_>, pending: usize) -> usize {
+    let is_stateful = workload.kind.as_ref().is_some_and(software::is_stateful);
+    let counts = |id: &&usize| is_stateful || !model.pods[**id].object.is_terminating;
+    let seen = workload.pods.iter().filter(counts).count() + pending;
+    match workload.object.filter(|it| it.has_replicas) {
+        Some(object) if is_stateful && object.replicas > 0 => seen.max(object.replicas as usize),
+        Some(object) => object.replicas as usize,
+        None => seen,
+    }
+}
+
+fn operator(model: &Model<'_>, software: &Software) -> Vec<usize> {
+    let deployments = model
+        .workloads
+        .iter()
+        .filter(|it| it.kind == Some(OwnerKind::Deployment));
+    let own = deployments.filter(|it| {
+        let spec = it.pods.first().map(|pod| model.spec(*pod));
+        spec.is_some_and(|spec| software.is_operator(&it.name.name, spec))
+    });
+    own.flat_map(|it| model.serving(&it.pods)).collect()
+}

@@ -1,0 +1,139 @@
+//! Controllers that look like the members of one application: they run the same programs, each in
+//! one pod or one zone, and an owner, a Service or a budget joins them.
+
+use super::data::may_have_data;
+use crate::model::Model;
+use quorate_kubernetes::{Name, OwnerKind, software};
+use quorate_placement::{LabelSelector, PodTemplate};
+use std::collections::{BTreeMap, BTreeSet};
+
+pub(super) enum Peers<'a> {
+    /// They have no data and one zone each, and this Service sends each request to any of them.
+    Replicas(&'a Name),
+    /// These other workloads may be its replicas, or may have other shards.
+    Possible(Vec<usize>),
+}
+
+/// What the members of an application have in common.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Likeness<'m> {
+    namespace: &'m str,
+    programs: Vec<&'m str>,
+    has_data: bool,
+}
+
+/// Workloads that an object joins.
+struct Link<'a> {
+    /// The object, if it is a Service with a cluster IP.
+    service: Option<&'a Name>,
+    workloads: BTreeSet<usize>,
+}
+
+/// The peers of each workload that has some.
+pub(super) fn find<'a>(model: &Model<'a>) -> BTreeMap<usize, Peers<'a>> {
+    let all = (0..model.workloads.len()).filter_map(|id| Some((id, likeness(model, id)?)));
+    let mut candidates: BTreeMap<usize, Likeness<'_>> = all.collect();
+    let mut links = links(model, &candidates);
+    // Clients that have an address for one workload need that one.
+    for link in links.iter().filter(|it| it.workloads.len() == 1) {
+        for id in &link.workloads {
+            if link.service.is_some() || candidates.get(id).is_some_and(|it| !it.has_data) {
+                candidates.remove(id);
+            }
+        }
+    }
+    links.sort_by_key(|it| it.service.is_none());
+    let mut found = BTreeMap::new();
+    for link in links {
+        let mut alike = BTreeMap::<&Likeness<'_>, Vec<usize>>::new();
+        for id in link.workloads.iter().filter(|it| !found.contains_key(*it)) {
+            if let Some(likeness) = candidates.get(id) {
+                alike.entry(likeness).or_default().push(*id);
+            }
+        }
+        for (likeness, ids) in alike.into_iter().filter(|it| it.1.len() > 1) {
+            if likeness.has_data {
+                let others = |own: &usize| ids.iter().copied().filter(|it| it != own).collect();
+                found.extend(ids.iter().map(|id| (*id, Peers::Possible(others(id)))));
+            } else if let Some(service) = link.service
+                && ids.len() == link.workloads.len()
+                && have_own_zones(model, &ids)
+            {
+                found.extend(ids.iter().map(|id| (*id, Peers::Replicas(service))));
+            }
+        }
+    }
+    found
+}
+
+/// `None` if the workload does not look like one member of something.
+fn likeness<'m>(model: &'m Model<'_>, id: usize) -> Option<Likeness<'m>> {
+    let workload = &model.workloads[id];
+    let first = *workload.pods.first()?;
+    let (spec, has_data) = (model.spec(first), may_have_data(model, first));
+    let is_lasting = matches!(
+        workload.kind,
+        Some(OwnerKind::Deployment | OwnerKind::StatefulSet)
+    );
+    let is_member = selects_zone(&spec.template) || has_data && workload.pods.len() == 1;
+    (is_lasting && is_member).then(|| Likeness {
+        namespace: &workload.name.namespace,
+        programs: software::programs(spec).collect(),
+        has_data,
+    })
+}
+
+fn selects_zone(pod: &PodTemplate) -> bool {
+    let terms = pod
+        .node_affinity
+        .iter()
+        .flat_map(|it| &it.node_selector_terms);
+    let keys = terms.flat_map(|it| &it.match_expressions).map(|it| &it.key);
+    keys.chain(pod.node_selector.keys())
+        .any(|it| it.ends_with("/zone"))
+}
+
+/// Whether no zone has pods of two of these workloads. Those that share one have different jobs.
+fn have_own_zones(model: &Model<'_>, workloads: &[usize]) -> bool {
+    let mut owners = BTreeMap::new();
+    let pods = workloads.iter().flat_map(|it| &model.workloads[*it].pods);
+    pods.map(|it| &model.pods[*it]).all(|pod| {
+        let zone = model.nodes[pod.node].zone();
+        *owners.entry(zone).or_insert(pod.workload) == pod.workload
+    })
+}
+
+fn links<'a>(model: &Model<'a>, candidates: &BTreeMap<usize, Likeness<'_>>) -> Vec<Link<'a>> {
+    let (mut seen, mut namespaces) = (BTreeSet::new(), BTreeSet::new());
+    let mut owned = BTreeMap::<_, BTreeSet<usize>>::new();
+    for (id, likeness) in candidates {
+        if !seen.insert(likeness) {
+            namespaces.insert(likeness.namespace);
+        }
+        if let Some(owner) = model.workloads[*id].object.and_then(|it| it.owner.as_ref()) {
+            let key = (likeness.namespace, owner);
+            owned.entry(key).or_default().insert(*id);
+        }
+    }
+    let selected = |name: &Name, selector: Option<&LabelSelector>| {
+        let selector = selector.filter(|_| namespaces.contains(name.namespace.as_str()))?;
+        let pods = model.select(&name.namespace, selector).into_iter();
+        Some(BTreeSet::from_iter(pods.map(|it| model.pods[it].workload)))
+    };
+    let services = model.objects.services.iter().filter_map(|(name, it)| {
+        Some(Link {
+            service: (!it.is_headless).then_some(name),
+            workloads: selected(name, it.selector.as_ref())?,
+        })
+    });
+    let budgets = model.objects.budgets.iter();
+    let others = budgets
+        .filter_map(|(name, it)| selected(name, it.selector.as_ref()))
+        .chain(owned.into_values())
+        .filter(|it| it.len() > 1)
+        .map(|workloads| Link {
+            service: None,
+            workloads,
+        });
+    services.chain(others).collect()
+}

@@ -1,0 +1,85 @@
+//! Pods of different nodes that are down together during an upgrade.
+//!
+//! A drain ends when the old pods have terminated, which can be at once. Only a budget makes the
+//! next drain wait for their replacements.
+
+use super::Upgrades;
+use crate::domain::LossDomain;
+use crate::drains::is_evicted;
+use crate::evaluator::{Fate, LossOutcome};
+use crate::needs::Need;
+use crate::result::Hit;
+use quorate_manifest::time::Span;
+use std::collections::{BTreeMap, BTreeSet};
+
+impl Upgrades<'_, '_, '_> {
+    /// `evicted` has the fates of the pods that were evaluated in their own drains. The others only
+    /// have to start again.
+    pub(super) fn overlaps(
+        &self,
+        pool: &LossDomain<'_>,
+        evicted: &BTreeMap<usize, Fate>,
+    ) -> Vec<Hit> {
+        let (model, subjects) = (self.judge.model, &self.judge.subjects);
+        let pods = pool.nodes.iter().flat_map(|it| &model.pods_on[*it]);
+        let needs: BTreeSet<&usize> = pods.flat_map(|it| &subjects.needs.of_pod[*it]).collect();
+        let hits = needs.into_iter().filter_map(|id| {
+            let need = &subjects.needs.all[*id];
+            let outcome = self.down_together(need, pool, evicted)?;
+            let fate_of = |pod: usize| outcome.fates.get(&model.scheduled(pod));
+            let outage = need.outage(&fate_of, Span::ZERO)?;
+            let mut hit = subjects.hit(need, &outage.what, &outage.fate, &outcome);
+            let has_budget = need.pods.iter().all(|it| self.budget_of.contains_key(it));
+            hit.cause += match has_budget {
+                true => "; to make each drain wait for the pods of the last one, let its PodDisruptionBudget allow fewer evictions",
+                false => "; to make each drain wait for the pods of the last one, add a PodDisruptionBudget",
+            };
+            Some(hit)
+        });
+        hits.collect()
+    }
+
+    /// The most pods of a need that its budgets let go, the slowest first. `None` if one drain evicts them all.
+    fn down_together(
+        &self,
+        need: &Need,
+        pool: &LossDomain<'_>,
+        evicted: &BTreeMap<usize, Fate>,
+    ) -> Option<LossOutcome> {
+        let (model, evaluator) = (self.judge.model, &self.judge.evaluator);
+        let start = |id: usize| evaluator.behaviors[model.pods[id].template.0].start;
+        let pods = need.pods.iter().copied();
+        let pods = pods.filter(|id| pool.has(model.pods[*id].node) && is_evicted(model, *id));
+        let fate = |id: usize| evicted.get(&id).cloned().unwrap_or(Fate::Back(start(id)));
+        let mut down = Vec::from_iter(pods.map(|id| (fate(id), id)));
+        down.sort_by(|one, other| other.cmp(one));
+        let mut counts = BTreeMap::new();
+        down.retain(|(_, id)| {
+            self.budget_of.get(id).is_none_or(|budget| {
+                let count = counts.entry(*budget).or_insert(0);
+                *count += 1;
+                let budget = &self.budgets[*budget];
+                !budget.is_exhausted && *count <= budget.allowed
+            })
+        });
+        let first = model.pods[down.first()?.1].node;
+        down.iter().find(|it| model.pods[it.1].node != first)?;
+        let mut outcome = LossOutcome::default();
+        outcome.fates = down
+            .into_iter()
+            .map(|(fate, id)| (model.scheduled(id), fate))
+            .collect();
+        // A StatefulSet creates its pods one after the other.
+        for (before, pod) in evaluator.successions(outcome.fates.keys()) {
+            let wait = evaluator.behaviors[before.template.0].min_ready + start(pod.id);
+            let earliest = outcome.fates[&before]
+                .time()
+                .map(|it| Fate::Back(it + wait));
+            let own = outcome.fates[&pod].clone();
+            outcome
+                .fates
+                .insert(pod, earliest.into_iter().fold(own, Fate::and));
+        }
+        Some(outcome)
+    }
+}
