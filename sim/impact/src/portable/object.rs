@@ -2,7 +2,7 @@
 
 use super::workload::{DumpItems, MovingWorkload, requests};
 use quorate_kubernetes::ties::is_tied_label;
-use quorate_kubernetes::{Claim, Objects};
+use quorate_kubernetes::{Claim, Objects, OwnerKind};
 use quorate_placement::label;
 use serde_json::{Value, json};
 
@@ -80,7 +80,9 @@ pub(super) fn workload_spec(
         "ordinals",
         "podManagementPolicy",
     ] {
-        if let Some(value) = own.get(field) {
+        // The selector of a ReplicationController has another format.
+        let is_flat = field == "selector" && kind == Some(&OwnerKind::ReplicationController);
+        if let Some(value) = own.get(field).filter(|_| !is_flat) {
             spec[field] = value.clone();
         }
     }

@@ -69,7 +69,7 @@ impl<'a> MovingWorkload<'a> {
     pub(super) fn all(objects: &'a Objects, at_maximum: bool) -> Vec<Self> {
         let mut found = BTreeMap::<WorkloadKey, Vec<(&Name, &Pod)>>::new();
         for ((kind, name), controller) in &objects.controllers {
-            let is_revision = *kind == OwnerKind::ReplicaSet && controller.owner.is_some();
+            let is_revision = kind.is_like_replica_set() && controller.owner.is_some();
             if !is_revision && *kind != OwnerKind::Job {
                 found.insert((Some(kind.clone()), name.clone()), Vec::new());
             }

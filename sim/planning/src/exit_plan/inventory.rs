@@ -59,7 +59,7 @@ impl Inventory {
         }
         // A CronJob, or a workload that is scaled to zero, may have no pods.
         for ((kind, name), it) in &objects.controllers {
-            if it.owner.is_none() || !matches!(kind, OwnerKind::ReplicaSet | OwnerKind::Job) {
+            if it.owner.is_none() || !(kind.is_like_replica_set() || *kind == OwnerKind::Job) {
                 *workloads
                     .entry((name.clone(), Some(kind.clone())))
                     .or_default() |= !it.pod.claims.is_empty() || !it.claim_templates.is_empty();
