@@ -125,3 +125,14 @@ fn has(text: &str, part: &str) {
     let unwrapped = Vec::from_iter(text.split_whitespace()).join(" ");
     assert!(unwrapped.contains(part), "`{part}` is not in:\n{text}");
 }
+
+#[test]
+fn advice_to_state_that_there_are_no_webhooks_helps() {
+    let mut agent = pod("agent", "b1");
+    agent["metadata"]["namespace"] = "kube-system".into();
+    let folder = Folder::with(&[]);
+    let bundle = json!(cluster(&[pod("web", "a1"), agent]));
+    folder.write("dump", &bundle.to_string());
+    has(&folder.run("chaos dump", 3), "pass `--no-webhooks`");
+    folder.run("chaos dump --no-webhooks", 0);
+}

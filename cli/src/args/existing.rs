@@ -54,6 +54,9 @@ pub(crate) struct ExistingArgs {
     /// The namespace for objects of the overlay that have none [default: default]
     #[arg(long, value_name = "NAME", requires = "overlay")]
     pub(crate) overlay_namespace: Option<String>,
+    /// State that the cluster has no admission webhooks, for a dump that cannot show them
+    #[arg(long)]
+    pub(crate) no_webhooks: bool,
     /// Write a dump without environment variables and unneeded annotations, for a bug report
     #[arg(long, value_name = "FILE")]
     pub(crate) save_dump: Option<PathBuf>,
@@ -91,6 +94,7 @@ impl ExistingArgs {
             ("--ignore", !self.ignore.is_empty()),
             ("--lost-nodes", self.lost_nodes.is_some()),
             ("--overlay", !self.overlay.is_empty()),
+            ("--no-webhooks", self.no_webhooks),
             ("--save-dump", self.save_dump.is_some()),
             ("--metrics", self.metrics.is_some()),
             ("--push-metrics", self.push_metrics.is_some()),

@@ -29,8 +29,7 @@ pub(crate) const COMMANDS: [(&str, &str); 7] = [
     ("Run agents and servers", "standby failover mesh dns"),
 ];
 
-const EXISTING: &str =
-    "live kubeconfig context namespace overlay overlay-namespace save-dump metrics push-metrics";
+const EXISTING: &str = "live kubeconfig context namespace overlay overlay-namespace no-webhooks save-dump metrics push-metrics";
 const OBJECTIVES: &str = "survive rto min-available strict-budgets lost-nodes requirements ignore";
 
 /// A command, a heading, and its flags. Other flags are listed under "Options".

@@ -72,6 +72,12 @@ pub(super) fn prepare(
         );
         return Err(refuse(text, bad));
     }
+    if args.no_webhooks {
+        objects.kinds.extend([
+            Kind::MutatingWebhookConfiguration,
+            Kind::ValidatingWebhookConfiguration,
+        ]);
+    }
     let mut changes = Overlaid::default();
     if !args.overlay.is_empty() {
         let change = input::overlay(&args.overlay, args.overlay_namespace.as_deref(), &objects);

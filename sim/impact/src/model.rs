@@ -226,7 +226,9 @@ impl<'a> Model<'a> {
         if self.has_one_namespace() {
             Some("the dump has the pods of one namespace only, so the free capacity is unknown")
         } else if !has_webhooks {
-            Some("the dump lacks webhook configurations, and a lost webhook can refuse new pods")
+            Some(
+                "the dump lacks webhook configurations, and a lost webhook can refuse new pods; if the cluster has none, pass `--no-webhooks`",
+            )
         } else {
             None
         }

@@ -124,6 +124,8 @@ fn may_have_objects(path: &Path) -> bool {
     [".json", ".yaml", ".yml"]
         .iter()
         .any(|it| name.ends_with(it))
+        // Sonobuoy lists its tests under `items`, so they look like a list that is cut off.
+        && !path.ends_with("sonobuoy_results.yaml")
 }
 
 fn stem(path: &Path) -> &str {

@@ -2,7 +2,7 @@ use super::*;
 use flate2::{Compression, write::GzEncoder};
 
 /// As older versions of troubleshoot.sh write them: arrays of objects without a kind.
-const BUNDLE: [(&str, &str); 9] = [
+const BUNDLE: [(&str, &str); 10] = [
     (
         "cluster-resources/nodes.json",
         r#"[{"metadata": {"name": "a"}, "status": {"nodeInfo": {}}}]"#,
@@ -23,6 +23,10 @@ const BUNDLE: [(&str, &str); 9] = [
     ),
     ("cluster-resources/pods-errors.json", "{}"),
     ("cluster-resources/pvs.json", ""),
+    (
+        "plugins/e2e/sonobuoy_results.yaml",
+        "name: e2e\nstatus: passed\nitems:\n- name: junit_01.xml\n",
+    ),
     ("analysis.json", r#"[{"name": "version"}]"#),
 ];
 
