@@ -47,6 +47,7 @@ const EXAMPLES: &[Example] = examples![
     "workers-off.yaml",
     "workers-replaced.yaml",
     "dumps/shop.yaml",
+    "dumps/site.yaml",
     "manifests/burst-to.yaml",
     "manifests/busy-pods.yaml",
     "manifests/ceph-zones.yaml",

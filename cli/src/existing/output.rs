@@ -66,6 +66,7 @@ pub(super) fn json(answer: &Answer<'_>, price: Option<serde_json::Value>) -> Str
     let mut document = json!({
         "version": VERSION,
         "check": answer.verdict(),
+        "hosts": answer.hosts,
         "workloads": answer.workloads,
         "cluster": answer.found,
     });

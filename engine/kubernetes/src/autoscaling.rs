@@ -97,11 +97,11 @@ impl NodePool {
     }
 }
 
-/// The maximum size of each node group, if this object is the Cluster Autoscaler's status. That is
+/// The maximum size of each node group, if this ConfigMap is the Cluster Autoscaler's status. That is
 /// YAML with `name:` and `maxSize:`, or in older versions a text with `Name:` and `maxSize=`.
 pub(crate) fn node_groups(raw: &RawObject<'_>) -> Vec<(String, usize)> {
     let name = || text_at(raw.json, &["metadata", "name"]);
-    if raw.kind != "ConfigMap" || name().is_none_or(|it| it != "cluster-autoscaler-status") {
+    if name().is_none_or(|it| it != "cluster-autoscaler-status") {
         return Vec::new();
     }
     let status = text_at(raw.json, &["data", "status"]).unwrap_or_default();

@@ -20,6 +20,8 @@ pub enum Class {
     Modeled,
     /// It cannot change a verdict, for this reason.
     Irrelevant(&'static str),
+    /// It cannot change a verdict if this sentence is true, which the verdict then states.
+    Assumed(&'static str),
     /// It makes the verdict unknown, with this message.
     Unknown(&'static str),
     /// It is a custom resource, whose effect only its operator knows.
@@ -74,6 +76,8 @@ struct Entry {
 enum Content {
     Whole,
     Flags,
+    /// Nothing, because it can have credentials. Only the addresses in it are read.
+    Settings,
     /// The modeled fields of the section with this index.
     Fields(usize),
 }
@@ -97,6 +101,7 @@ impl Table {
                 ["modeled", names] => (Class::Modeled, names),
                 ["custom", names] => (Class::Custom, names),
                 ["irrelevant", reason, names] => (Class::Irrelevant(reason), names),
+                ["assumed", sentence, names] => (Class::Assumed(sentence), names),
                 ["unknown", message, names] => (Class::Unknown(message), names),
                 _ => panic!("invalid line in a built-in table: {line}"),
             };
@@ -112,6 +117,7 @@ impl Table {
         let (name, content) = match text.split_once(':') {
             None => (text, Content::Whole),
             Some((name, "Flags")) => (name, Content::Flags),
+            Some((name, "Settings")) => (name, Content::Settings),
             Some((name, inner)) => {
                 let at = self.position(inner).expect("the table has all its types");
                 (name, Content::Fields(at))

@@ -49,15 +49,27 @@ kinds! {
         "mutatingwebhookconfigurations" "mutatingwebhookconfigurations",
     ValidatingWebhookConfiguration "admissionregistration.k8s.io/v1"
         "validatingwebhookconfigurations" "validatingwebhookconfigurations",
+    ReplicationController "v1" "replicationcontrollers" "rc",
+    CSINode "storage.k8s.io/v1" "csinodes" "csinodes",
+    ConfigMap "v1" "configmaps" "configmaps",
+    Ingress "networking.k8s.io/v1" "ingresses" "ingresses",
+    IngressClass "networking.k8s.io/v1" "ingressclasses" "ingressclasses",
     Rollout "argoproj.io/v1alpha1" "rollouts" "rollouts",
     ScaledObject "keda.sh/v1alpha1" "scaledobjects" "scaledobjects",
     NodePool "karpenter.sh/v1" "nodepools" "nodepools",
-    ReplicationController "v1" "replicationcontrollers" "rc",
+    Gateway "gateway.networking.k8s.io/v1" "gateways" "gateways",
+    HTTPRoute "gateway.networking.k8s.io/v1" "httproutes" "httproutes",
 }
 
 impl Kind {
     /// All that are built in.
     pub const ALL: &[Self] = Self::MODELED.split_at(Self::Rollout as usize).0;
+
+    /// Whether a verdict is possible without its objects. Dumps and ClusterRoles of earlier releases lack these kinds.
+    #[must_use]
+    pub fn is_optional(self) -> bool {
+        (Self::ReplicationController..Self::Rollout).contains(&self) || self >= Self::Gateway
+    }
 
     /// The custom resources, which only some clusters have.
     pub const CUSTOM: &[Self] = Self::MODELED.split_at(Self::Rollout as usize).1;
@@ -66,6 +78,7 @@ impl Kind {
     #[must_use]
     pub fn of(api_version: &str, kind: &str) -> Option<Self> {
         let group = match group(api_version) {
+            "extensions" if kind == "Ingress" => "networking.k8s.io",
             "extensions" => "apps",
             other => other,
         };
@@ -73,15 +86,25 @@ impl Kind {
         all.find(|one| one.name() == kind && one.group() == group)
     }
 
+    pub(crate) fn of_resource(resource: &str) -> Option<Self> {
+        Self::MODELED
+            .iter()
+            .copied()
+            .find(|it| it.resource() == resource)
+    }
+
     /// The kind that a file or a directory is named after: `pods`, `node`, `pvcs` or `storage-classes`.
+    /// Support bundles use the names of most optional kinds for other content too.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         let name = name.replace(['-', '_'], "");
-        Self::MODELED.iter().copied().find(|one| {
-            let [kind, _, resource, short] = one.names();
-            let names = [kind, resource, short, &format!("{short}s")].map(str::to_lowercase);
-            names.contains(&name.to_lowercase())
-        })
+        let all = Self::MODELED.iter().copied();
+        all.filter(|it| !it.is_optional() || it.belongs_to_pods())
+            .find(|one| {
+                let [kind, _, resource, short] = one.names();
+                let names = [kind, resource, short, &format!("{short}s")].map(str::to_lowercase);
+                names.contains(&name.to_lowercase())
+            })
     }
 
     /// The type of an object without `kind`, as Go's client library saves it: by a field that only
@@ -95,13 +118,15 @@ impl Kind {
             _ if has(&["status", "nodeInfo"]) => Self::Node,
             _ if has(&["spec", "containers"]) && has(&["status", "phase"]) => Self::Pod,
             _ if has(&["spec", "clusterIP"]) => Self::Service,
-            Some(resource) => Self::named(resource)?,
+            Some(resource) => Self::of_resource(resource).or_else(|| Self::named(resource))?,
             None => expected?,
         };
         Some((kind.api_version(), kind.name()))
     }
 
-    pub(crate) fn api_version(self) -> &'static str {
+    /// Its API version: `apps/v1`.
+    #[must_use]
+    pub fn api_version(self) -> &'static str {
         self.names()[1]
     }
 
@@ -125,6 +150,8 @@ impl Kind {
                 | Self::MutatingWebhookConfiguration
                 | Self::ValidatingWebhookConfiguration
                 | Self::NodePool
+                | Self::CSINode
+                | Self::IngressClass
         )
     }
 

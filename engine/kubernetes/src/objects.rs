@@ -2,6 +2,7 @@
 
 mod cloud_ties;
 mod missing;
+mod optional;
 mod reading;
 mod sanitized;
 #[cfg(test)]
@@ -10,6 +11,7 @@ mod tests;
 pub use reading::InputFile;
 
 use crate::autoscaling::NodePool;
+use crate::calls::{ConfigMap, Settings};
 use crate::controller::{Autoscaler, Controller, PriorityClass};
 use crate::custom::CustomResource;
 use crate::kind::Kind;
@@ -18,6 +20,7 @@ use crate::metadata::{Name, OwnerKind};
 use crate::node::Node;
 use crate::pod::Pod;
 use crate::pod_spec::PodSpec;
+use crate::route::{Gateway, IngressClass, Route};
 use crate::service::{PodDisruptionBudget, Service};
 use crate::ties::Collector;
 use crate::unknown::{Unknown, UnknownReason};
@@ -66,6 +69,17 @@ pub struct Objects {
     pub node_groups: BTreeMap<String, usize>,
     /// The custom resources that are not evaluated.
     pub custom: BTreeMap<(OwnerKind, Name), CustomResource>,
+    /// Ingresses and HTTPRoutes.
+    pub routes: BTreeMap<(Kind, Name), Route>,
+    /// IngressClasses.
+    pub ingress_classes: BTreeMap<String, IngressClass>,
+    /// Gateways.
+    pub gateways: BTreeMap<Name, Gateway>,
+    /// By node and CSI driver, the most volumes that can be attached.
+    pub volume_limits: BTreeMap<String, BTreeMap<String, u64>>,
+    /// What has to be true of the kinds and fields in the input that are not evaluated, in sentences.
+    pub assumptions: BTreeSet<String>,
+    pub(crate) config_maps: BTreeMap<Name, ConfigMap>,
     pub(crate) limit_ranges: BTreeMap<Name, LimitRange>,
     unknown: BTreeMap<(UnknownReason, String), Unknown>,
     /// The hashes of objects, to tell a copy from a different object with the same name.
@@ -74,14 +88,16 @@ pub struct Objects {
     files: Vec<(usize, String)>,
     /// The line of the last object.
     last_line: usize,
-    /// The items of the sanitized dump, if one is wanted.
-    kept: Option<String>,
+    /// The items of the sanitized dump, if one is wanted, each with the spec of its pods.
+    kept: Option<Vec<(String, Option<Arc<PodSpec>>)>>,
     /// The search for ties to the cloud, if one is wanted.
     collector: Option<Box<Collector>>,
     /// Each spec once.
     specs: BTreeSet<Arc<PodSpec>>,
     /// The pods of a workload follow each other, so this spares most searches.
     last_spec: Arc<PodSpec>,
+    /// The same for settings, with their text.
+    last_settings: (Vec<u8>, Arc<Settings>),
 }
 
 impl Objects {
@@ -111,8 +127,11 @@ impl Objects {
     }
 
     /// Notes that the objects of a kind could not be listed. Pods show the effect of Rollouts and
-    /// ScaledObjects, so the verdict does not depend on those.
+    /// ScaledObjects, so the verdict does not depend on those. A verdict states which optional kinds it lacks.
     pub fn deny(&mut self, kind: Kind) {
+        if kind.is_optional() {
+            return;
+        }
         self.note(Unknown {
             changes_verdict: !matches!(kind, Kind::Rollout | Kind::ScaledObject),
             ..Unknown::new(UnknownReason::DeniedList, kind.resource(), "")
@@ -186,6 +205,12 @@ impl Objects {
         self.node_pools.extend(later.node_pools);
         self.node_groups.extend(later.node_groups);
         self.custom.extend(later.custom);
+        self.routes.extend(later.routes);
+        self.ingress_classes.extend(later.ingress_classes);
+        self.gateways.extend(later.gateways);
+        self.volume_limits.extend(later.volume_limits);
+        self.assumptions.extend(later.assumptions);
+        self.config_maps.extend(later.config_maps);
         let files = later.files.into_iter();
         self.files
             .extend(files.filter(|(before, _)| *before >= self.last_line));
@@ -194,8 +219,18 @@ impl Objects {
         self.link_rollouts();
     }
 
-    /// Replaces a spec by an equal one that is known.
-    fn share(&mut self, spec: &mut Arc<PodSpec>) {
+    fn assume(&mut self, sentence: &str) {
+        if !self.assumptions.contains(sentence) {
+            self.assumptions.insert(sentence.to_owned());
+        }
+    }
+
+    /// Completes a spec with its settings, and replaces it by an equal one that is known.
+    fn share(&mut self, spec: &mut Arc<PodSpec>, settings: &[u8]) {
+        if self.last_settings.0 != settings {
+            self.last_settings = (settings.to_vec(), Arc::new(Settings::read(settings)));
+        }
+        Arc::make_mut(spec).settings = Arc::clone(&self.last_settings.1);
         let last = Some(&self.last_spec).filter(|last| **last == *spec);
         match last.or_else(|| self.specs.get(spec)) {
             Some(known) => *spec = Arc::clone(known),

@@ -6,12 +6,13 @@ mod resources;
 mod security;
 mod volumes;
 
-pub use containers::ContainerImage;
 pub(crate) use containers::ContainerStatus;
+pub use containers::{ContainerImage, ImagePull};
 pub use resources::{ContainerLifetime, peak_of_containers};
 pub(crate) use resources::{PodResources, Resources};
 pub(crate) use security::Violations;
 
+use crate::calls::Settings;
 use crate::metadata::Metadata;
 use crate::quantity::Quantities;
 use affinity::{Affinity, RawSpread, RawToleration};
@@ -20,6 +21,7 @@ use quorate_manifest::time::Span;
 use quorate_placement::{LabelSelector, Labels, PodTemplate};
 use security::{Named, SecurityContext};
 use serde::Deserialize;
+use std::sync::Arc;
 use volumes::PodVolume;
 
 /// AWS Fargate creates a node for each pod of this scheduler.
@@ -62,6 +64,13 @@ pub struct PodSpec {
     pub host_paths: Vec<String>,
     /// The names of the network file systems in the spec itself, whose location is unknown.
     pub shared_volumes: Vec<String>,
+    /// The servers of the NFS volumes among these, by the name of the volume.
+    pub nfs_servers: Vec<(String, String)>,
+    /// The registries from which its node pulls its images.
+    pub pulls: Vec<ImagePull>,
+    /// It does not use the cluster's DNS.
+    pub has_own_dns: bool,
+    pub(crate) settings: Arc<Settings>,
     /// AWS Fargate creates a node for it.
     pub is_fargate: bool,
     pub(crate) resources: PodResources,
@@ -93,6 +102,7 @@ pub(crate) struct RawPodSpec {
     scheduler_name: String,
     runtime_class_name: Option<String>,
     restart_policy: String,
+    dns_policy: String,
     #[serde(rename = "hostPID")]
     host_pid: bool,
     #[serde(rename = "hostIPC")]
@@ -123,6 +133,11 @@ impl RawPodSpec {
             annotations: metadata.annotations,
             runs_once: matches!(self.restart_policy.as_str(), "Never" | "OnFailure"),
             host_paths: self.host_paths(),
+            pulls: self.pulls(),
+            has_own_dns: match self.dns_policy.as_str() {
+                "" | "ClusterFirst" => self.host_network,
+                policy => policy != "ClusterFirstWithHostNet",
+            },
             is_fargate: self.scheduler_name == FARGATE,
             resources,
             violations: self.violations(),

@@ -30,6 +30,8 @@ pub struct Service {
     pub kind: ServiceType,
     /// Its ports.
     pub ports: Vec<ServicePort>,
+    /// Its cluster IP, if it has one yet.
+    pub cluster_ip: Option<String>,
     /// It has no cluster IP.
     pub is_headless: bool,
     /// The implementation of its load balancer; none for the default.
@@ -124,6 +126,7 @@ impl Service {
             kind: spec.r#type,
             ports: ports.collect(),
             is_headless: spec.cluster_ip == "None",
+            cluster_ip: Some(spec.cluster_ip).filter(|it| !matches!(it.as_str(), "" | "None")),
             load_balancer_class: spec.load_balancer_class,
             is_node_local: spec.internal_traffic_policy == "Local",
             is_external_traffic_local: spec.external_traffic_policy == "Local",

@@ -34,8 +34,7 @@ pub const EXTRA_KINDS: [(&str, &str, &str); 4] = [
 /// The command that prints all built-in kinds that can have ties.
 #[must_use]
 pub fn dump_command() -> String {
-    let extra = EXTRA_KINDS.map(|it| it.2).join(",");
-    Kind::dump_command().replacen(" -A", &format!(",{extra} -A"), 1)
+    Kind::dump_command().replacen(",configmaps", ",serviceaccounts,configmaps", 1)
 }
 
 /// The result of a search for ties. No text in it has control characters.

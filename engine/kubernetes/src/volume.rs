@@ -84,6 +84,8 @@ pub struct PersistentVolume {
     pub zone: Option<String>,
     /// It is shared, and nothing shows where its server is.
     pub is_place_assumed: bool,
+    /// The host of its NFS server.
+    pub server: Option<String>,
     /// It is a directory of whichever node mounts it.
     pub is_host_path: bool,
     /// What is not understood about it, as a rule of the pods that mount it.
@@ -95,9 +97,15 @@ pub struct PersistentVolume {
 struct VolumeSpec {
     access_modes: Vec<String>,
     node_affinity: VolumeAffinity,
-    nfs: Option<IgnoredAny>,
+    nfs: Option<NfsSource>,
     host_path: Option<IgnoredAny>,
     csi: CsiSource,
+}
+
+#[derive(Deserialize, Default)]
+#[serde(default)]
+pub(crate) struct NfsSource {
+    pub(crate) server: Option<String>,
 }
 
 #[derive(Deserialize, Default)]
@@ -119,6 +127,7 @@ struct CsiSource {
 struct CsiAttributes {
     #[serde(alias = "repl")]
     number_of_replicas: String,
+    server: Option<String>,
 }
 
 impl PersistentVolume {
@@ -147,6 +156,7 @@ impl PersistentVolume {
                 .filter(|it| it.split('-').count() > 2)
                 .map(str::to_owned),
             is_place_assumed: is_shared && affinity.is_none() && location.is_none() && !is_on_nodes,
+            server: spec.nfs.and_then(|it| it.server).or(attributes.server),
             is_host_path: spec.host_path.is_some(),
             unknown_rule: unknown.first().map(|it| it.rule(raw.kind)),
             affinity,

@@ -1,8 +1,10 @@
 //! What API servers call inside the cluster: admission webhooks and aggregated APIs.
 
 use crate::error::ReadError;
+use crate::kind::Kind;
 use crate::metadata::{Metadata, Name, Object};
 use crate::stream::RawObject;
+use quorate_manifest::time::Span;
 use quorate_placement::LabelSelector;
 use quorate_rules::{WebhookRule, WebhookScope};
 use serde::Deserialize;
@@ -19,6 +21,12 @@ pub struct Webhook {
     pub service: Option<Name>,
     /// The requests that it is asked about.
     pub scope: WebhookScope,
+    /// It can change objects.
+    pub is_mutating: bool,
+    /// Its rules match the renewal of a Lease.
+    pub admits_leases: bool,
+    /// How long the API server waits for its response.
+    pub timeout: Span,
 }
 
 #[derive(Deserialize, Default)]
@@ -34,6 +42,7 @@ struct RawWebhook {
     name: String,
     client_config: Backend,
     failure_policy: String,
+    timeout_seconds: Option<u32>,
     rules: Vec<WebhookRule>,
     namespace_selector: LabelSelector,
     object_selector: LabelSelector,
@@ -46,6 +55,17 @@ struct Backend {
     service: Option<Name>,
 }
 
+/// Leases have the version and the scope of pods, and differ only in their API group.
+fn admits_leases(rule: &WebhookRule) -> bool {
+    let for_core_group = WebhookRule {
+        api_groups: vec![String::new()],
+        ..rule.clone()
+    };
+    let mut groups = rule.api_groups.iter();
+    groups.any(|it| it == "*" || it == "coordination.k8s.io")
+        && for_core_group.matches("UPDATE", "leases")
+}
+
 impl Webhook {
     /// The name of a configuration, and its webhooks.
     pub(crate) fn read(raw: &RawObject<'_>) -> Result<(String, Vec<Self>), ReadError> {
@@ -54,6 +74,9 @@ impl Webhook {
             line: raw.line,
             name: webhook.name,
             service: webhook.client_config.service,
+            is_mutating: raw.kind == Kind::MutatingWebhookConfiguration.name(),
+            admits_leases: webhook.rules.iter().any(admits_leases),
+            timeout: Span::from_secs(webhook.timeout_seconds.unwrap_or(10).into()),
             scope: WebhookScope {
                 fails_closed: webhook.failure_policy != "Ignore",
                 has_conditions: !webhook.match_conditions.is_empty(),

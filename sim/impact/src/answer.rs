@@ -1,6 +1,7 @@
 //! The answer that users get: an assessment by workload, with its fixes and its baseline. Every output is made of it.
 
 mod comment;
+mod hosts;
 mod impact;
 mod junit;
 mod metrics;
@@ -12,6 +13,7 @@ mod tables;
 mod words;
 
 pub use comment::comment;
+pub use hosts::HostAnswer;
 pub use impact::{Impact, WorkloadAnswer};
 pub use junit::junit;
 pub use metrics::metrics;
@@ -30,6 +32,8 @@ pub struct Answer<'a> {
     pub found: &'a Assessment,
     /// The name of the dump or of the cluster.
     pub source: &'a str,
+    /// All entry points, the worst first.
+    pub hosts: Vec<HostAnswer<'a>>,
     /// The workloads that a failure affects, the worst first.
     pub workloads: Vec<WorkloadAnswer<'a>>,
     /// What fails the check.
@@ -122,6 +126,7 @@ impl<'a> Answer<'a> {
         Self {
             found,
             source,
+            hosts: hosts::by_host(found),
             workloads: by_workload(found, fixes, &check),
             check,
             cost: None,
@@ -142,6 +147,22 @@ impl<'a> Answer<'a> {
             .chain(whole)
             .max()
             .unwrap_or(LossVerdict::Holds)
+    }
+
+    /// The outage of a host with which the answer begins, if the check fails without a baseline.
+    fn leading_outage(&self) -> Option<String> {
+        let worst = self.hosts.first().filter(|it| it.is_at_risk())?;
+        let is_failing = !self.check.baseline.is_used() && worst.outage?.verdict == self.verdict();
+        worst.sentence().filter(|_| is_failing)
+    }
+
+    /// The workloads that have a patch although they recover in time, because others are down with them.
+    fn shared(&self) -> impl Iterator<Item = &WorkloadAnswer<'a>> {
+        let workloads = self
+            .workloads
+            .iter()
+            .filter(|_| !self.check.baseline.is_used());
+        workloads.filter(|it| it.worst().urgency() == Urgency::Fragile && it.fix.is_some())
     }
 
     /// The workloads that fail the check.

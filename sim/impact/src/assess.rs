@@ -42,12 +42,17 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
                 let pods = |node: &usize| cluster.pods_on(NodeId(*node)).len();
                 most_lost_pods = most_lost_pods.max(domain.nodes.iter().map(pods).sum());
             }
-            let result = match kind {
+            let mut result = match kind {
                 LossKind::Upgrade => upgrades.of(&mut cluster, domain),
                 // The loss of the only region, zone or pool says nothing.
                 _ if !required && all.len() == 1 && kind != LossKind::Spot => continue,
                 _ => judge.lose(&mut cluster, domain),
             };
+            judge
+                .subjects
+                .needs
+                .graph
+                .propagate(&mut result, options.rto);
             losses.push(LossResult { required, ..result });
         }
     }
@@ -73,6 +78,7 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
         cautions: [
             needs.cautions.clone(),
             cautions(&model, &needs.down_already, &losses),
+            needs.graph.cautions.clone(),
             Vec::from_iter(about_rate_limits(most_lost_pods)),
         ]
         .concat(),
@@ -80,9 +86,13 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
         assumptions: [
             assumptions(&model, &judge.evaluator, options, is_managed),
             needs.notes.clone(),
+            needs.graph.notes.clone(),
+            Vec::from_iter(objects.assumptions.iter().cloned()),
         ]
         .concat(),
         losses,
+        hosts: needs.graph.entry_points(),
+        dependencies: needs.graph.dependencies(),
         blocked_drains,
         unknowns,
         stable_subjects: needs.stable_subjects.clone(),

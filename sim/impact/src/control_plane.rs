@@ -10,6 +10,17 @@ use quorate_rules::Timers;
 /// The subject of its hits.
 pub(crate) const CONTROL_PLANE: &str = "the control plane";
 
+/// The subject of the hits that only stop its controllers.
+pub(crate) const CONTROLLER_MANAGER: &str = "the controller manager";
+
+/// Whether nothing replaces pods while this subject is down.
+pub(crate) fn is_control_plane(subject: &str) -> bool {
+    [CONTROL_PLANE, CONTROLLER_MANAGER].contains(&subject)
+}
+
+/// The labels of etcd's pods in kubeadm and in kOps.
+const ETCD_LABELS: [(&str, &str); 2] = [("component", "etcd"), ("k8s-app", "etcd-manager-main")];
+
 pub(crate) struct ControlPlane {
     /// The nodes with API servers.
     pub(crate) servers: Vec<usize>,
@@ -23,8 +34,10 @@ impl ControlPlane {
         let member = |node: usize| {
             let mut pods = model.pods_on[node].iter().map(|id| &model.pods[*id]);
             let pod = pods.find(|pod| {
-                let component = pod.object.spec.template.labels.get("component");
-                pod.name.namespace == "kube-system" && component.is_some_and(|it| it == "etcd")
+                let labels = &pod.object.spec.template.labels;
+                let has =
+                    |(key, value): &(&str, &str)| labels.get(*key).is_some_and(|it| it == value);
+                pod.name.namespace == "kube-system" && ETCD_LABELS.iter().any(has)
             });
             let by_role = model.nodes[node]
                 .has_role("etcd")

@@ -3,6 +3,7 @@
 //! The analysis of a dump and the failure table of a design both call [`Evaluator::evaluate`]. Must
 //! not know Kubernetes' objects or manifests.
 
+mod awaited;
 mod blocked;
 mod eviction;
 mod fate;
@@ -14,10 +15,10 @@ mod waits;
 
 pub use fate::{CauseKind, Fate};
 pub use input::{
-    Behavior, BlockedPod, BlockingWebhook, Evaluator, GrowingPool, Loss, NodeShape, Replacement,
-    VolumeMove,
+    Attacher, Behavior, BlockedPod, BlockingWebhook, Evaluator, GrowingPool, Loss, NodeShape,
+    Registry, Replacement, Support, VolumeMove,
 };
-pub use outcome::LossOutcome;
+pub use outcome::{LossOutcome, RecoveryPhases};
 
 use quorate_placement::{Cluster, Pod};
 
@@ -28,7 +29,7 @@ impl Evaluator {
         eviction::take_away(cluster, loss);
         self.unblock(cluster, loss, &mut outcome);
         let mut pods = self.evict(cluster, loss, &mut outcome);
-        if self.gates.iter().any(|it| it.loses_all_pods(&outcome)) {
+        if self.loses_a_webhook(&outcome) {
             // A pod that a webhook refuses for good is never created, so it takes no room.
             let tried = cluster
                 .trial_with_new_nodes(|it| self.replace(it, loss, pods.clone(), outcome.clone()));

@@ -3,29 +3,39 @@
 //! Patches are tried in batches on top of those that have passed, so all of them work together.
 
 mod candidates;
+mod node;
 mod patch;
 mod template;
 mod trial;
+mod wanted;
 mod workload;
+mod yaml;
 
 #[cfg(test)]
 mod tests;
 
 pub use patch::Patch;
 
+use crate::evaluator::CauseKind;
 use crate::options::LossOptions;
-use crate::result::{Assessment, Hit, LossVerdict};
+use crate::result::{Assessment, LossVerdict};
 use candidates::Finder;
 use quorate_kubernetes::Objects;
 use serde::Serialize;
-use std::collections::{BTreeSet, VecDeque};
-use trial::FixTrials;
+use std::collections::VecDeque;
+use trial::{FixTrials, Trial};
 use workload::Candidate;
 
 /// The pods that all trials together may evaluate, which bounds their time.
 const EFFORT: usize = 50_000;
 const FEWEST_TRIALS: usize = 2;
 const MOST_TRIALS: usize = 60;
+
+/// With fewer trials than this, all go to the patches of the subjects that fail.
+const AMPLE_TRIALS: usize = 10;
+
+/// The most kinds of nodes that are tried as an additional node.
+const NODE_TRIALS: usize = 3;
 
 /// What makes a workload survive all required failures.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -34,7 +44,7 @@ pub struct Fix {
     pub subject: String,
     /// What the patches do, or why there are none, in whole sentences.
     pub summary: String,
-    /// Empty if no patch has passed a trial.
+    /// Empty if no patch has passed a trial, or if the fix is another node.
     pub patches: Vec<Patch>,
     /// The longest downtime with the patches.
     pub back_after_seconds: Option<u64>,
@@ -44,21 +54,17 @@ pub struct Fix {
 struct Open {
     fix: Fix,
     candidates: VecDeque<Candidate>,
+    /// It recovers in time already, and is to stay up.
+    is_shared: bool,
+    lacks_room: bool,
 }
 
-/// One fix for each subject that does not survive a required loss. `found` is the assessment of
-/// these objects with these options.
+/// One fix for each subject that does not survive a required loss, and the patches that keep those up on which
+/// others depend. `found` is the assessment of these objects with these options.
 #[must_use]
 pub fn fixes(objects: &Objects, options: &LossOptions, found: &Assessment) -> Vec<Fix> {
-    let mut seen = BTreeSet::new();
-    let hits = found
-        .losses
-        .iter()
-        .filter(|it| it.required)
-        .flat_map(|it| &it.hits);
-    let failing: Vec<&Hit> = hits
-        .filter(|it| it.verdict == LossVerdict::DoesNotHold && seen.insert(&it.subject))
-        .collect();
+    let limit = (EFFORT / found.pods.max(1)).clamp(FEWEST_TRIALS, MOST_TRIALS);
+    let failing = wanted::wanted(found, limit >= AMPLE_TRIALS);
     if failing.is_empty() {
         return Vec::new();
     }
@@ -74,17 +80,52 @@ pub fn fixes(objects: &Objects, options: &LossOptions, found: &Assessment) -> Ve
                 back_after_seconds: None,
             },
             candidates,
+            is_shared: hit.verdict == LossVerdict::Holds,
+            lacks_room: hit.cause_kind == CauseKind::Unschedulable,
         }
     });
     let mut open: Vec<Open> = open.collect();
-    if open.iter().any(|it| !it.candidates.is_empty()) {
-        let limit = (EFFORT / found.pods.max(1)).clamp(FEWEST_TRIALS, MOST_TRIALS);
-        search(&mut open, FixTrials::new(objects, options, found), limit);
+    let tries_node = limit >= AMPLE_TRIALS && open.iter().any(|it| it.lacks_room);
+    if tries_node || open.iter().any(|it| !it.candidates.is_empty()) {
+        let mut trials = FixTrials::new(objects, options, found);
+        if tries_node {
+            add_node(&mut open, &mut trials, objects);
+        }
+        search(&mut open, trials, limit);
     }
+    open.retain(|it| !it.is_shared || !it.fix.patches.is_empty());
     for untried in open.iter_mut().filter(|it| !it.candidates.is_empty()) {
         untried.fix.summary = "The search for a patch reached its limit. Fix or ignore other workloads, and run the check again.".to_owned();
     }
     open.into_iter().map(|it| it.fix).collect()
+}
+
+/// Adds the node that fixes the most subjects, if any does.
+fn add_node(open: &mut [Open], trials: &mut FixTrials<'_>, objects: &Objects) {
+    let samples = node::samples(objects).into_iter().take(NODE_TRIALS);
+    let results = samples.map(|sample| {
+        let trial = trials.run_with_node(sample);
+        (
+            open.iter()
+                .filter(|it| it.downtime(&trial).is_some())
+                .count(),
+            sample,
+            trial,
+        )
+    });
+    let helpful = results.filter(|it| it.0 > 0 && it.2.is_harmless);
+    if let Some((_, sample, trial)) = helpful.min_by_key(|it| std::cmp::Reverse(it.0)) {
+        let candidate = Candidate {
+            summary: node::summary(sample),
+            patches: Vec::new(),
+        };
+        for one in open {
+            if let Some(seconds) = one.downtime(&trial) {
+                one.close(Some(candidate.clone()), seconds, false);
+            }
+        }
+        trials.accept(trial);
+    }
 }
 
 fn search(open: &mut [Open], mut trials: FixTrials<'_>, mut limit: usize) {
@@ -104,7 +145,7 @@ fn search(open: &mut [Open], mut trials: FixTrials<'_>, mut limit: usize) {
         let trial = trials.run(patches.collect());
         let (helped, failed): (Vec<usize>, Vec<usize>) = batch
             .iter()
-            .partition(|it| trial.downtime(&open[**it].fix.subject).is_some());
+            .partition(|it| open[**it].downtime(&trial).is_some());
         if failed.is_empty() && trial.is_harmless {
             let alone = (batch.len() == 1).then(|| open[batch[0]].candidates[0].clone());
             for (at, one) in open.iter_mut().enumerate() {
@@ -114,7 +155,7 @@ fn search(open: &mut [Open], mut trials: FixTrials<'_>, mut limit: usize) {
                 } else {
                     alone.clone()
                 };
-                if let Some(seconds) = trial.downtime(&one.fix.subject) {
+                if let Some(seconds) = one.downtime(&trial) {
                     one.close(candidate, seconds, trial.adds_nodes);
                 }
             }
@@ -138,6 +179,13 @@ fn search(open: &mut [Open], mut trials: FixTrials<'_>, mut limit: usize) {
 }
 
 impl Open {
+    /// Its longest downtime in a trial, if that has fixed it.
+    fn downtime(&self, trial: &Trial) -> Option<u64> {
+        trial
+            .downtime(&self.fix.subject)
+            .filter(|it| !self.is_shared || *it == 0)
+    }
+
     fn close(&mut self, candidate: Option<Candidate>, seconds: u64, adds_nodes: bool) {
         self.candidates.clear();
         if self.fix.back_after_seconds.replace(seconds).is_some() {

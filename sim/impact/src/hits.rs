@@ -1,6 +1,6 @@
 //! Turns the fates of pods into what a loss does to workloads.
 
-use crate::control_plane::CONTROL_PLANE;
+use crate::control_plane::is_control_plane;
 use crate::domain::LossDomain;
 use crate::evaluator::{CauseKind, Fate, LossOutcome};
 use crate::model::Model;
@@ -144,6 +144,20 @@ impl<'m, 'a> Subjects<'m, 'a> {
             pods_at_end: pods - lost().filter(|it| it.time().is_none()).count(),
             without_failure: need.outage(&|_| None, Span::ZERO).is_some(),
             otherwise: None,
+            phases: need.pods.iter().find_map(|id| {
+                let pod = self.model.scheduled(*id);
+                outcome
+                    .fates
+                    .get(&pod)
+                    .filter(|it| it.time() == fate.time())?;
+                outcome.phases(
+                    pod,
+                    self.model.workloads[self.model.pods[*id].workload].start,
+                )
+            }),
+            origin: None,
+            what: what.to_owned(),
+            is_hidden: need.is_hidden,
         }
     }
 
@@ -180,6 +194,8 @@ impl LossResult {
             verdict: LossVerdict::Holds,
             seed,
             hits: Vec::new(),
+            hosts: Vec::new(),
+            dependents: Vec::new(),
             waiting: Vec::new(),
             stranded_claims: Vec::new(),
             lost_webhooks: Vec::new(),
@@ -191,8 +207,9 @@ impl LossResult {
     /// Adds hits, and keeps the worst one of each subject.
     pub(crate) fn add_hits(&mut self, hits: impl IntoIterator<Item = Hit>) {
         self.hits.extend(hits);
-        self.hits
-            .sort_by_key(|hit| Reverse((hit.verdict, hit.subject == CONTROL_PLANE, hit.seconds())));
+        self.hits.sort_by_key(|hit| {
+            Reverse((hit.verdict, is_control_plane(&hit.subject), hit.seconds()))
+        });
         let mut seen = BTreeSet::new();
         self.hits.retain(|hit| seen.insert(hit.subject.clone()));
         self.verdict = self

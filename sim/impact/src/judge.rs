@@ -5,14 +5,16 @@ use crate::behavior::{behaviors, obstacle, ordinals, standings};
 use crate::cloud::{controller_pods, growing_pools, is_in_cloud};
 use crate::control_plane::ControlPlane;
 use crate::domain::LossDomain;
-use crate::evaluator::{CauseKind, Evaluator, Loss, LossOutcome, Replacement};
+use crate::evaluator::{
+    Attacher, CauseKind, Evaluator, GrowingPool, Loss, LossOutcome, Replacement,
+};
 use crate::hits::{Subjects, note_other};
 use crate::model::Model;
 use crate::options::LossOptions;
 use crate::pending::add_blocked;
 use crate::result::{Hit, LossResult, LossVerdict, LostNodes};
 use crate::volumes::{attachers, strand, without_file_store};
-use crate::webhooks::{Hook, hooks};
+use crate::webhooks::{Hook, hooks, lost_lease};
 use quorate_manifest::time::Span;
 use quorate_placement::{Cluster, NodeId, NodeState, Pod, TemplateId};
 use quorate_rules::{Timers, ZoneHealth};
@@ -61,15 +63,33 @@ impl<'m, 'a> Judge<'m, 'a> {
             Some(zone)
         });
         let hooks = hooks(model);
-        let (drivers, attachers): (Vec<_>, _) = attachers(model).into_iter().unzip();
+        let (drivers, attachers): (Vec<_>, Vec<_>) = attachers(model).into_iter().unzip();
+        let subjects = Subjects::new(model, options);
+        let graph = &subjects.needs.graph;
+        let attachers = attachers.into_iter().map(|pods| Attacher {
+            supports: graph.supports_of(model, &pods, true),
+            pods,
+        });
+        let pools = growing_pools(model).into_iter().map(|pool| GrowingPool {
+            supports: graph.supports_of(
+                model,
+                pool.autoscaler.as_deref().unwrap_or_default(),
+                true,
+            ),
+            ..pool
+        });
         let mut evaluator = Evaluator {
             timers,
             zone_of: zone_of.collect(),
             zones,
             behaviors: behaviors(model, &timers, &drivers),
-            attachers,
-            gates: hooks.iter().filter_map(|it| it.gate(model)).collect(),
-            pools: growing_pools(model),
+            attachers: attachers.collect(),
+            registries: graph.registries(model),
+            gates: hooks
+                .iter()
+                .filter_map(|it| it.gate(model, graph))
+                .collect(),
+            pools: pools.collect(),
             ordinals: ordinals(model),
             standings: standings(model),
             blocked: Vec::new(),
@@ -78,7 +98,7 @@ impl<'m, 'a> Judge<'m, 'a> {
         Self {
             model,
             options,
-            subjects: Subjects::new(model, options),
+            subjects,
             evaluator,
             control_plane: ControlPlane::of(model),
             detail,
@@ -128,7 +148,14 @@ impl<'m, 'a> Judge<'m, 'a> {
             .copied()
             .collect();
         pods.sort_unstable();
-        let control = self.control_plane.hit(model, domain);
+        let control = [
+            self.control_plane.hit(model, domain),
+            lost_lease(model, &self.hooks, domain),
+        ];
+        let is_frozen = control
+            .iter()
+            .flatten()
+            .any(|it| it.verdict == LossVerdict::DoesNotHold);
         let is_leaderless = self.control_plane.servers.iter().any(|id| domain.has(*id));
         let obstacles = pods
             .iter()
@@ -136,9 +163,7 @@ impl<'m, 'a> Judge<'m, 'a> {
         let mut loss = Loss {
             nodes: &domain.nodes,
             noticed: timers.noticed() + timers.new_leader().times(is_leaderless.into()),
-            is_frozen: control
-                .as_ref()
-                .is_some_and(|it| it.verdict == LossVerdict::DoesNotHold),
+            is_frozen,
             domain: &name,
             doomed: obstacles.chain(without_file_store(model, domain)).collect(),
             seed: *self.options.seeds.start(),
@@ -160,7 +185,7 @@ impl<'m, 'a> Judge<'m, 'a> {
                 decisive.is_none_or(|it| self.always_fit(cluster, domain, &it, &pods));
             self.worst_run(cluster, domain, &mut loss, has_one_result)
         };
-        result.add_hits(control);
+        result.add_hits(control.into_iter().flatten());
         result
     }
 
@@ -187,17 +212,12 @@ impl<'m, 'a> Judge<'m, 'a> {
         Some(pods)
     }
 
-    /// The pods of the webhooks and attachers that have only these pods, which are in ascending order.
+    /// Of these pods, which are in ascending order, those without which a replacement has to wait.
     pub(crate) fn lost_gate_pods(&self, lost: &[usize]) -> impl Iterator<Item = usize> {
-        let gates = self
+        let pods = self
             .evaluator
-            .gates
-            .iter()
-            .filter_map(|it| it.pods.as_ref());
-        let gates = gates
-            .chain(&self.evaluator.attachers)
-            .filter(move |pods| pods.iter().all(|pod| lost.binary_search(&pod.id).is_ok()));
-        gates.flatten().map(|pod| pod.id)
+            .awaited_pods(|pod| lost.binary_search(&pod.id).is_ok());
+        pods.into_iter().map(|pod| pod.id)
     }
 
     fn moves(&self, pod: usize) -> bool {

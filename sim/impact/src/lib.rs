@@ -9,6 +9,7 @@ mod baseline;
 mod behavior;
 mod cloud;
 mod control_plane;
+mod dependency;
 mod domain;
 mod drains;
 pub mod evaluator;
@@ -24,6 +25,7 @@ mod pending;
 mod portable;
 mod result;
 mod upgrade;
+mod volume_limits;
 mod volumes;
 mod webhooks;
 
@@ -31,12 +33,14 @@ mod webhooks;
 mod tests;
 
 pub use answer::{
-    Answer, Check, Impact, PageUse, WorkloadAnswer, comment, junit, metrics, opening, page, summary,
+    Answer, Check, HostAnswer, Impact, PageUse, WorkloadAnswer, comment, junit, metrics, opening,
+    page, summary,
 };
 pub use assess::assess;
 pub use baseline::{
     Baseline, BaselineError, Comparison, GateFinding, GateScope, Harm, NOT_UNDERSTOOD,
 };
+pub use dependency::{Certainty, ChainStep, Dependency, Dependents, Relation};
 pub use domain::LossKind;
 pub use evaluator::CauseKind;
 pub use fixes::{Fix, Patch, fixes};
@@ -45,6 +49,6 @@ pub use options::LossOptions;
 pub use overlay::{Overlaid, overlay};
 pub use portable::{GPU, NodeGroup, PortableWorkloads};
 pub use result::{
-    Assessment, BlockedDrain, Hit, LossResult, LossVerdict, LostNodes, NodePlace, NotUnderstood,
-    OtherResult, WaitingPods,
+    Assessment, BlockedDrain, Hit, HostOutage, LossResult, LossVerdict, LostNodes, NodePlace,
+    NotUnderstood, OtherResult, WaitingPods,
 };

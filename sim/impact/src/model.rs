@@ -1,5 +1,6 @@
 //! The cluster of a dump: its pods with their workloads, on the scheduler's nodes.
 
+use crate::volume_limits::VolumeLimits;
 use quorate_kubernetes::{
     Controller, Kind, Name, Node, Objects, OwnerKind, PersistentVolume, Pod, PodSpec,
 };
@@ -30,6 +31,7 @@ pub(crate) struct Model<'a> {
     /// The first pod of each template.
     pub(crate) first_pods: Vec<usize>,
     pub(crate) workloads: Vec<ModelWorkload<'a>>,
+    pub(crate) volume_limits: VolumeLimits<'a>,
     /// Pods by namespace and label.
     labelled: BTreeMap<(&'a str, &'a str, &'a str), Vec<usize>>,
 }
@@ -69,12 +71,17 @@ impl<'a> Model<'a> {
             specs: Vec::new(),
             first_pods: Vec::new(),
             workloads: Vec::new(),
+            volume_limits: VolumeLimits::of(objects),
             labelled: BTreeMap::new(),
         };
         let mut cluster = Cluster::default();
         cluster.score_at_most(SCORED_NODES);
         for node in &model.nodes {
-            let id = cluster.add_node(node.placement.clone());
+            let id = cluster.add_node(
+                model
+                    .volume_limits
+                    .node(node.placement.clone(), &node.placement.name),
+            );
             if !node.is_ready {
                 cluster.set_state(id, NodeState::Unreachable);
             }
@@ -119,7 +126,7 @@ impl<'a> Model<'a> {
                     spec.template.node_affinity = None;
                     spec.template.is_daemon = true;
                 }
-                let id = cluster.add_template(spec.template.clone());
+                let id = cluster.add_template(self.volume_limits.template(&spec));
                 self.specs.push(spec);
                 self.first_pods.push(self.pods.len());
                 id

@@ -1,6 +1,7 @@
 //! What needs how many of which pods: workloads, clusters of known software, Services and budgets.
 
 mod data;
+mod dependencies;
 mod group;
 mod groups;
 mod missing;
@@ -23,6 +24,7 @@ mod production_tests;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use dependencies::Graph;
 pub(crate) use outage::Need;
 pub(crate) use selection::demand;
 
@@ -55,6 +57,7 @@ pub(crate) struct Needs {
     pub(crate) stable_subjects: BTreeMap<String, String>,
     /// What is assumed about the workloads.
     pub(crate) notes: Vec<String>,
+    pub(crate) graph: Graph,
 }
 
 impl Needs {
@@ -98,6 +101,11 @@ impl Needs {
             needs.add(need);
         }
         needs.down_already.dedup();
+        let (graph, more) = dependencies::build(model, &groups, options, &ignored, &needs.all);
+        needs.graph = graph;
+        for need in more {
+            needs.add(need);
+        }
         needs
     }
 

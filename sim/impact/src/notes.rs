@@ -7,7 +7,7 @@ use crate::evaluator::Evaluator;
 use crate::model::{Model, USUAL_START};
 use crate::options::LossOptions;
 use crate::result::{LossResult, LostNodes, NotUnderstood};
-use quorate_kubernetes::{Kind, Node};
+use quorate_kubernetes::{Kind, Node, ServiceResolver};
 use quorate_manifest::text::count_text;
 use std::collections::BTreeSet;
 
@@ -60,7 +60,9 @@ pub(crate) fn cautions(
 ) -> Vec<String> {
     let mut all = Vec::new();
     let (objects, command) = (model.objects, Kind::dump_command());
-    let missing = Kind::ALL.iter().filter(|it| !objects.kinds.contains(it));
+    let missing = Kind::ALL
+        .iter()
+        .filter(|it| !it.is_optional() && !objects.kinds.contains(it));
     let missing: Vec<&str> = missing.map(|it| it.resource()).collect();
     // After the whole command, a kind is missing only because the cluster has no such object.
     if !missing.is_empty() && !model.is_whole() {
@@ -74,6 +76,9 @@ pub(crate) fn cautions(
         all.push(format!(
             "Skipped because they already have no ready pod: {names}."
         ));
+    }
+    if objects.serves(Kind::HTTPRoute) && !objects.kinds.contains(&Kind::HTTPRoute) {
+        all.push("The cluster has the Gateway API, but the dump has no HTTPRoutes. To judge their hosts, also pass the output of `kubectl get gateways.gateway.networking.k8s.io,httproutes -A -o json`.".to_owned());
     }
     all.extend(about_zones(model));
     all.extend(about_unready_nodes(model));
@@ -167,14 +172,43 @@ pub(crate) fn assumptions(
             "A new pod needs the median startup time of its workload's pods. If the dump does \
              not show that time, it needs {USUAL_START} plus the initial delay of its probes."
         ),
-        "Load, calls between workloads and CronJobs between their runs are not evaluated."
+        "Load, and CronJobs between their runs, are not evaluated. A workload needs no Service that only a Secret or its image names."
             .to_owned(),
     ]);
+    all.extend(about_optional_kinds(model));
     all.extend(about_shared_volumes(model));
     all.extend(is_managed.then(|| {
         "The dump shows no control plane nodes, so the control plane is assumed to survive every failure.".to_owned()
     }));
     all
+}
+
+fn about_optional_kinds(model: &Model<'_>) -> Vec<String> {
+    let objects = model.objects;
+    let has_drivers = objects.volumes.values().any(|it| it.driver.is_some());
+    let all = [
+        (
+            Kind::Ingress,
+            true,
+            "Ingresses, so their host names get no verdict",
+        ),
+        (
+            Kind::ConfigMap,
+            true,
+            "ConfigMaps, so the calls that they configure are unknown",
+        ),
+        (
+            Kind::CSINode,
+            has_drivers,
+            "CSINodes, so each node is assumed to attach any number of volumes",
+        ),
+    ];
+    let missing = all
+        .into_iter()
+        .filter(|it| it.1 && !objects.kinds.contains(&it.0));
+    missing
+        .map(|it| format!("The dump has no {}.", it.2))
+        .collect()
 }
 
 fn about_cloud(model: &Model<'_>, evaluator: &Evaluator, options: &LossOptions) -> Vec<String> {
@@ -209,14 +243,28 @@ fn about_cloud(model: &Model<'_>, evaluator: &Evaluator, options: &LossOptions) 
 }
 
 fn about_shared_volumes(model: &Model<'_>) -> Option<String> {
+    let resolver = ServiceResolver::new(model.objects);
     let names = model.first_pods.iter().flat_map(|id| {
+        let (name, spec) = (model.pods[*id].name, model.spec(*id));
+        let is_outside = |host: Option<&String>| {
+            host.and_then(|it| resolver.resolve(it, &name.namespace))
+                .is_none()
+        };
         let claims = model
             .volumes(*id)
-            .filter(|it| it.1.is_place_assumed)
-            .map(|it| it.0);
-        claims
-            .chain(&model.spec(*id).shared_volumes)
-            .map(|it| model.pods[*id].name.sibling(it).to_string())
+            .filter(|it| it.1.is_place_assumed && is_outside(it.1.server.as_ref()));
+        let server = |volume: &String| {
+            spec.nfs_servers
+                .iter()
+                .find(|it| it.0 == *volume)
+                .map(|it| &it.1)
+        };
+        let inline = spec
+            .shared_volumes
+            .iter()
+            .filter(|it| is_outside(server(it)));
+        let names = claims.map(|it| it.0).chain(inline);
+        Vec::from_iter(names.map(|it| name.sibling(it).to_string()))
     });
     let names: BTreeSet<String> = names.collect();
     let text = some_of(names.iter().map(String::as_str), 5);

@@ -1,7 +1,8 @@
 //! The results, as JSON shows them.
 
+use crate::dependency::{ChainStep, Dependency, Dependents};
 use crate::domain::LossKind;
-use crate::evaluator::CauseKind;
+use crate::evaluator::{CauseKind, RecoveryPhases};
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -18,6 +19,10 @@ pub struct Assessment {
     pub rto_seconds: u64,
     /// The worst first.
     pub losses: Vec<LossResult>,
+    /// The host names of Ingresses and HTTPRoutes, and the Services of type LoadBalancer.
+    pub hosts: Vec<String>,
+    /// What these and the workloads need to serve, except cluster DNS.
+    pub dependencies: Vec<Dependency>,
     /// Budgets that allow no eviction.
     pub blocked_drains: Vec<BlockedDrain>,
     /// What the input lacks, and what is down already.
@@ -96,6 +101,10 @@ pub struct LossResult {
     pub seed: u64,
     /// What has too few pods for some time, the worst first.
     pub hits: Vec<Hit>,
+    /// The entry points that these take down.
+    pub hosts: Vec<HostOutage>,
+    /// The workloads that these take down.
+    pub dependents: Vec<Dependents>,
     /// Replacements that no node takes.
     pub waiting: Vec<WaitingPods>,
     /// Claims whose volume no other node can reach.
@@ -107,6 +116,27 @@ pub struct LossResult {
     /// The lost nodes, as indices into the layout.
     #[serde(skip)]
     pub nodes: Vec<usize>,
+}
+
+/// An entry point that a loss takes down.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct HostOutage {
+    /// `shop.example.com`, or `LoadBalancer shop/web`.
+    pub host: String,
+    /// Whether it is back in time.
+    pub verdict: LossVerdict,
+    /// The chain has an inferred dependency, so the outage does not fail the check.
+    pub is_inferred: bool,
+    /// Some of its backends keep serving.
+    pub is_partial: bool,
+    /// When it is back at the latest; none if it does not come back, or if no time is known.
+    pub back_after_seconds: Option<u64>,
+    /// The chain in one clause.
+    pub because: String,
+    /// What it needs, down to what has lost its pods.
+    pub chain: Vec<ChainStep>,
+    /// What happens to the end of the chain.
+    pub cause: String,
 }
 
 /// Something that is down.
@@ -134,6 +164,16 @@ pub struct Hit {
     pub without_failure: bool,
     /// The result if the lost Nodes are treated in the other way, where that differs.
     pub otherwise: Option<OtherResult>,
+    /// The parts of its recovery time, if one replacement pod decides it.
+    pub phases: Option<RecoveryPhases>,
+    /// What it needs, if it is down only because of that.
+    pub origin: Option<String>,
+    /// What happens to it, without the reason: `loses its only pod`.
+    #[serde(skip)]
+    pub(crate) what: String,
+    /// It counts only through what depends on it.
+    #[serde(skip)]
+    pub(crate) is_hidden: bool,
 }
 
 /// What becomes of the Node objects of lost nodes.
@@ -218,6 +258,18 @@ impl LossResult {
             .filter(|hit| hit.verdict != LossVerdict::Holds)
     }
 
+    /// The entry points and the workloads that are down because of a subject.
+    pub(crate) fn taken_down_by(&self, subject: &str) -> (Vec<&HostOutage>, Option<&Dependents>) {
+        let hosts = self
+            .hosts
+            .iter()
+            .filter(|it| it.chain.last().is_some_and(|it| it.subject == subject));
+        (
+            hosts.collect(),
+            self.dependents.iter().find(|it| it.cause == subject),
+        )
+    }
+
     /// Orders results by how bad they are.
     pub(crate) fn harm(&self) -> (LossVerdict, Option<u64>, usize, usize) {
         let longest = self.hits.first().map(Hit::seconds);
@@ -244,6 +296,10 @@ impl Hit {
             pods_at_end: 0,
             without_failure: false,
             otherwise: None,
+            phases: None,
+            origin: None,
+            what: String::new(),
+            is_hidden: false,
         }
     }
 

@@ -1,7 +1,13 @@
 //! The webhooks and APIServices that pods of the cluster answer.
 
-use crate::evaluator::{BlockingWebhook, LossOutcome};
+mod leases;
+
+pub(crate) use leases::lost_lease;
+
+use crate::cloud::controller_pods;
+use crate::evaluator::{BlockingWebhook, LossOutcome, Support};
 use crate::model::Model;
+use crate::needs::Graph;
 use quorate_kubernetes::{Kind, Name, Webhook};
 use quorate_placement::{Pod, TemplateId};
 
@@ -10,13 +16,21 @@ pub(crate) struct Hook<'a> {
     pub(crate) title: String,
     /// The pods that answer; none if the dump has no Services.
     pods: Option<Vec<Pod>>,
-    /// If it fails closed.
-    gate: Option<&'a Webhook>,
+    /// None for an APIService.
+    webhook: Option<&'a Webhook>,
+    /// The agents through which the API server reaches it, if the cluster has such.
+    tunnel: Option<Support>,
 }
 
 pub(crate) fn hooks<'a>(model: &Model<'a>) -> Vec<Hook<'a>> {
     let objects = model.objects;
-    let hook = |title: String, service: Option<&Name>, gate| {
+    let agents = controller_pods(model, "konnectivity-agent").filter(|it| !it.is_empty());
+    let tunnel = agents.map(|pods| Support {
+        title: "the Konnectivity agent".to_owned(),
+        pods,
+        needed: 1,
+    });
+    let hook = |title: String, service: Option<&Name>, webhook| {
         let pods = match objects.services.get(service?) {
             // Without a selector it leads out of the cluster.
             Some(found) => Some(model.select(&service?.namespace, found.selector.as_ref()?)),
@@ -29,11 +43,19 @@ pub(crate) fn hooks<'a>(model: &Model<'a>) -> Vec<Hook<'a>> {
                 .map(|id| model.scheduled(*id))
                 .collect()
         });
-        Some(Hook { title, pods, gate })
+        Some(Hook {
+            title,
+            pods,
+            webhook,
+            tunnel: tunnel.clone(),
+        })
     };
     let webhooks = objects.webhooks.values().flatten().filter_map(|it| {
-        let gate = Some(it).filter(|it| it.scope.fails_closed);
-        hook(format!("webhook {}", it.name), it.service.as_ref(), gate)
+        hook(
+            format!("webhook {}", it.name),
+            it.service.as_ref(),
+            Some(it),
+        )
     });
     let apis = objects.api_services.iter();
     let apis =
@@ -49,8 +71,11 @@ impl Hook<'_> {
     }
 
     /// What it blocks while it is down, if anything.
-    pub(crate) fn gate(&self, model: &Model<'_>) -> Option<BlockingWebhook> {
-        let scope = &self.gate?.scope;
+    pub(crate) fn gate(&self, model: &Model<'_>, graph: &Graph) -> Option<BlockingWebhook> {
+        let scope = Some(&self.webhook?.scope).filter(|it| it.fails_closed)?;
+        let mut supports =
+            graph.supports_of(model, self.pods.as_deref().unwrap_or_default(), false);
+        supports.extend(self.tunnel.clone());
         let certainty = |blocks: Option<bool>| (blocks != Some(false)).then_some(blocks.is_some());
         let templates = model.specs.iter().enumerate().filter_map(|(id, spec)| {
             let pod = &spec.template;
@@ -68,6 +93,7 @@ impl Hook<'_> {
             pods: self.pods.clone(),
             templates: templates.collect(),
             nodes: nodes.collect(),
+            supports,
         })
     }
 }

@@ -92,7 +92,12 @@ async fn list(
         (ListingError::NotFound(_), _) if Kind::CUSTOM.contains(&kind) => Ok(()),
         _ => {
             let why = ObjectsError::List { kind, source };
-            messages.line(&format!("warning: {why}"));
+            let hint = if kind.is_optional() {
+                "; to evaluate them, update the ClusterRole"
+            } else {
+                ""
+            };
+            messages.line(&format!("warning: {why}{hint}"));
             objects.deny(kind);
             Ok(())
         }

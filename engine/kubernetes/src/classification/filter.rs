@@ -11,6 +11,10 @@ use serde_json::Value;
 pub(crate) struct Filtered {
     pub(crate) json: Vec<u8>,
     pub(crate) unknown: Vec<UnknownField>,
+    /// What is assumed about the fields that were left out.
+    pub(crate) assumptions: Vec<&'static str>,
+    /// The fields that configure containers, each as an object of its own. They are never saved.
+    pub(crate) settings: Vec<u8>,
 }
 
 /// A field that makes a verdict unknown.
@@ -48,6 +52,11 @@ pub(crate) fn filter(raw: &RawObject<'_>, type_name: &str) -> Result<Filtered, R
     }
 }
 
+/// Charts print empty values for what they do not use.
+fn is_empty(value: &[u8]) -> bool {
+    matches!(value, b"[]" | b"{}" | b"\"\"")
+}
+
 struct Filter<'a> {
     cursor: Cursor<'a>,
     /// The keys that lead to the cursor.
@@ -79,6 +88,12 @@ impl<'a> Filter<'a> {
         match section.entry(&name).map(|it| (it.class, it.content)) {
             _ if is_written => self.cursor.value().map(drop),
             Some((Class::Irrelevant(_), _)) => self.cursor.value().map(drop),
+            Some((Class::Assumed(sentence), _)) => {
+                if !is_empty(self.cursor.value()?) && !self.out.assumptions.contains(&sentence) {
+                    self.out.assumptions.push(sentence);
+                }
+                Some(())
+            }
             Some((Class::Modeled, content)) => self.modeled(key, content),
             Some((Class::Unknown(message), _)) => self.unknown(key, Some(message)),
             Some((Class::Custom, _)) | None => self.unknown(key, None),
@@ -91,8 +106,11 @@ impl<'a> Filter<'a> {
                 let value = self.cursor.value()?;
                 self.write(key, value);
             }
+            Content::Settings => {
+                self.setting(key)?;
+            }
             Content::Flags => {
-                let flags = flags::modeled(self.cursor.value()?);
+                let flags = flags::modeled(self.setting(key)?);
                 if !flags.is_empty() {
                     self.write(key, Value::from(flags).to_string().as_bytes());
                 }
@@ -125,9 +143,16 @@ impl<'a> Filter<'a> {
         self.fields(section)
     }
 
-    /// Charts print empty values for what they do not use.
+    fn setting(&mut self, key: &[u8]) -> Option<&'a [u8]> {
+        let value = self.cursor.value()?;
+        for part in [b"{", key, b":", value, b"}"] {
+            self.out.settings.extend_from_slice(part);
+        }
+        Some(value)
+    }
+
     fn unknown(&mut self, key: &[u8], message: Option<&'static str>) -> Option<()> {
-        if !matches!(self.cursor.value()?, b"[]" | b"{}" | b"\"\"") {
+        if !is_empty(self.cursor.value()?) {
             self.write(key, b"true");
             let path = String::from_utf8_lossy(&self.path.join(&b'.')).replace('"', "");
             if self.out.unknown.iter().all(|it| it.path != path) {

@@ -1,7 +1,7 @@
 //! Adds the objects of an input, and notes all that it does not understand.
 
 use super::{Objects, sanitized};
-use crate::autoscaling::{self, NodePool};
+use crate::autoscaling::NodePool;
 use crate::classification::{Class, Filtered, class_of_kind, filter};
 use crate::controller::{Autoscaler, Controller, PriorityClass};
 use crate::cursor::text_at;
@@ -73,11 +73,17 @@ impl Objects {
                 collector.add(raw);
             }
             let added = match Kind::of(raw.api_version, raw.kind) {
+                Some(Kind::ConfigMap) => {
+                    self.add_config_map(raw, file.namespace);
+                    Ok(())
+                }
                 Some(kind) => self.add_modeled(kind, &RawObject { line, ..*raw }, file),
                 None => self.add_other(&RawObject { line, ..*raw }, file),
             };
             added.map_err(|error| error.at_line(raw.line))
         });
+        // Their text can have credentials.
+        self.last_settings = Default::default();
         self.link_rollouts();
         read
     }
@@ -89,18 +95,19 @@ impl Objects {
         let kind = OwnerKind::of(raw.api_version, raw.kind);
         let (subject, shown) = (kind.to_string(), shown_name(raw.json));
         let unknown = match class_of_kind(raw.api_version, raw.kind) {
-            Some(Class::Irrelevant(_) | Class::Modeled) => {
-                self.node_groups.extend(autoscaling::node_groups(raw));
+            Some(Class::Irrelevant(_) | Class::Modeled) => return Ok(()),
+            Some(Class::Assumed(sentence)) => {
+                self.assume(sentence);
                 return Ok(());
             }
             Some(Class::Unknown(_)) | None => {
-                self.keep(&filter(raw, "Other")?.json);
+                self.keep(&filter(raw, "Other")?.json, false);
                 Unknown::new(UnknownReason::Kind, &subject, &shown)
             }
             Some(Class::Custom) => {
                 let mut json = filter(raw, "CustomResource")?.json;
                 set_namespace(&mut json, file);
-                self.keep(&json);
+                self.keep(&json, false);
                 let (name, custom) = CustomResource::read(&raw.with(&json))?;
                 // A support bundle has each custom resource as JSON and as YAML.
                 if self.custom.insert((kind, name), custom).is_some() {
@@ -130,7 +137,12 @@ impl Objects {
         let (raw, pods) = (raw.with(&filtered.json), self.pods.len());
         self.insert(kind, &raw, &filtered)?;
         self.kinds.insert(kind);
-        self.keep(raw.json);
+        let is_volume = matches!(kind, Kind::PersistentVolume | Kind::PersistentVolumeClaim);
+        self.keep(raw.json, kind.belongs_to_pods() && !is_volume);
+        filtered.assumptions.iter().for_each(|it| self.assume(it));
+        if kind.is_optional() && !kind.belongs_to_pods() {
+            return Ok(());
+        }
         for field in &filtered.unknown {
             let subject = format!("{}.{}", raw.kind, field.path);
             self.note(Unknown {
@@ -182,7 +194,7 @@ impl Objects {
             }
             Kind::Pod => {
                 let (name, mut pod) = Pod::read(raw, unknown)?;
-                self.share(&mut pod.spec);
+                self.share(&mut pod.spec, &filtered.settings);
                 self.pods.insert(name, pod);
             }
             Kind::Namespace => {
@@ -198,7 +210,7 @@ impl Objects {
             | Kind::CronJob
             | Kind::Rollout => {
                 let (name, mut controller) = Controller::read(raw, unknown)?;
-                self.share(&mut controller.pod);
+                self.share(&mut controller.pod, &filtered.settings);
                 let kind = OwnerKind::of(raw.api_version, raw.kind);
                 self.controllers.insert((kind, name), controller);
             }
@@ -220,6 +232,14 @@ impl Objects {
             Kind::MutatingWebhookConfiguration | Kind::ValidatingWebhookConfiguration => {
                 let (name, webhooks) = Webhook::read(raw)?;
                 self.webhooks.insert((kind, name), webhooks);
+            }
+            Kind::ConfigMap => self.add_config_map(raw, None),
+            Kind::CSINode
+            | Kind::Ingress
+            | Kind::IngressClass
+            | Kind::Gateway
+            | Kind::HTTPRoute => {
+                self.insert_optional(kind, raw);
             }
         }
         Ok(())

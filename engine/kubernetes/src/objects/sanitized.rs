@@ -1,12 +1,15 @@
 //! A dump with only what the reader has used, which therefore gets the same verdicts.
 
 use super::Objects;
+use crate::calls::ServiceResolver;
 use crate::error::ReadError;
 use crate::kind::Kind;
 use crate::stream::RawObject;
 use crate::unknown::Unknown;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// The API version and the kind of the last item of a sanitized dump.
 pub(super) const DUMP_INFO: (&str, &str) = ("dump.quorate.dev/v1", "DumpInfo");
@@ -21,6 +24,22 @@ struct DumpInfo {
     listed: Vec<String>,
     node_groups: BTreeMap<String, usize>,
     unknown: Vec<Unknown>,
+    assumptions: BTreeSet<String>,
+}
+
+/// An object with these environment variables in its first container.
+fn with_variables(json: &str, variables: Vec<Value>) -> Option<String> {
+    let mut object: Value = json.parse().ok()?;
+    let pods = [
+        "/spec",
+        "/spec/template/spec",
+        "/spec/jobTemplate/spec/template/spec",
+    ];
+    let paths = pods.map(|it| format!("{it}/containers/0"));
+    let path = paths.iter().find(|it| object.pointer(it).is_some())?;
+    let container = object.pointer_mut(path)?.as_object_mut()?;
+    container.insert("env".to_owned(), variables.into());
+    Some(object.to_string())
 }
 
 impl Objects {
@@ -34,13 +53,13 @@ impl Objects {
     #[must_use]
     pub fn also_sanitizing(self) -> Self {
         Self {
-            kept: Some(String::new()),
+            kept: Some(Vec::new()),
             ..self
         }
     }
 
     /// A JSON list of the objects that were read since [`Self::sanitizing`], one on each line, with
-    /// only their modeled fields.
+    /// only their modeled fields. The Services that a pod calls take the place of its settings.
     #[must_use]
     pub fn sanitized(&self) -> String {
         let outside_objects = self.unknown.values().filter(|it| it.line == 0);
@@ -54,16 +73,25 @@ impl Objects {
                 .collect(),
             node_groups: self.node_groups.clone(),
             unknown: outside_objects.cloned().collect(),
+            assumptions: self.assumptions.clone(),
         };
         let info = serde_json::to_string(&info).expect("keys are text");
-        let items = self.kept.as_deref().unwrap_or_default();
+        let (resolver, mut items) = (ServiceResolver::new(self), String::new());
+        for (json, spec) in self.kept.iter().flatten() {
+            let variables = spec.as_ref().map(|it| resolver.equivalent_variables(it));
+            let changed = variables
+                .filter(|it| !it.is_empty())
+                .and_then(|it| with_variables(json, it));
+            items.extend([changed.as_ref().unwrap_or(json), ",\n"]);
+        }
         format!("{{\"apiVersion\":\"v1\",\"kind\":\"List\",\"items\":[\n{items}{info}\n]}}\n")
     }
 
-    pub(super) fn keep(&mut self, json: &[u8]) {
+    /// `has_pods` says that the last spec belongs to this object.
+    pub(super) fn keep(&mut self, json: &[u8], has_pods: bool) {
         if let Some(kept) = &mut self.kept {
-            kept.push_str(&String::from_utf8_lossy(json));
-            kept.push_str(",\n");
+            let spec = has_pods.then(|| Arc::clone(&self.last_spec));
+            kept.push((String::from_utf8_lossy(json).into_owned(), spec));
         }
     }
 
@@ -74,9 +102,10 @@ impl Objects {
                 "annotations, environment variables and other fields that `--save-dump` removes",
             );
         }
-        let listed = info.listed.iter().filter_map(|it| Kind::named(it));
+        let listed = info.listed.iter().filter_map(|it| Kind::of_resource(it));
         self.kinds.extend(listed);
         self.node_groups.extend(info.node_groups);
+        self.assumptions.extend(info.assumptions);
         info.unknown.into_iter().for_each(|it| self.note(it));
         Ok(())
     }

@@ -77,7 +77,7 @@ fn all_that_is_not_understood_is_listed() {
 #[test]
 fn sanitized_dump_has_the_same_objects_and_no_secret() {
     let text = yaml(
-        r#"v1 Pod kube-controller-manager-a spec: {newField: hunter2, volumes: [{nfs: {server: hunter2}}], containers: [{env: [{value: hunter2}], readinessProbe: {exec: {command: [hunter2]}}, args: [--token=hunter2, --nodes=me:hunter2@db, --node-monitor-period, 2s, "run --node-eviction-rate=0.5\nhunter2"]}]}, status: {message: hunter2}
+        r#"v1 Pod kube-controller-manager-a spec: {newField: hunter2, volumes: [{nfs: {path: hunter2}}], containers: [{env: [{value: hunter2}], readinessProbe: {exec: {command: [hunter2]}}, args: [--token=hunter2, --nodes=me:hunter2@DB, --node-monitor-period, 2s, "run --node-eviction-rate=0.5\nhunter2"]}]}, status: {message: hunter2}
            apps/v1 Deployment a spec: {template: {metadata: {annotations: {quorate.dev/needs: 2, note: hunter2}}}}
            v1 PersistentVolume a spec: {csi: {volumeAttributes: {key: hunter2}, volumeHandle: modeInstance/us-east1-b/a/b}}
            storage.k8s.io/v1 StorageClass a parameters: {key: hunter2}
@@ -95,6 +95,7 @@ fn sanitized_dump_has_the_same_objects_and_no_secret() {
     assert_eq!(
         Objects {
             last_line: objects.last_line,
+            config_maps: objects.config_maps.clone(),
             ..read(&saved)
         },
         objects

@@ -18,6 +18,15 @@ pub struct ContainerImage {
     pub image: String,
 }
 
+/// A registry that an image names.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ImagePull {
+    /// Its host, without a port.
+    pub host: String,
+    /// The kubelet asks it even if the node has the image.
+    pub is_always: bool,
+}
+
 #[derive(Deserialize, Default)]
 #[serde(default, rename_all = "camelCase")]
 pub(super) struct Container {
@@ -28,6 +37,7 @@ pub(super) struct Container {
     startup_probe: Probe,
     readiness_probe: Probe,
     image: String,
+    image_pull_policy: String,
     command: Vec<String>,
     args: Vec<String>,
     volume_mounts: Vec<Mount>,
@@ -77,6 +87,21 @@ impl Container {
     pub(super) fn into_image(self) -> ContainerImage {
         let Self { name, image, .. } = self;
         ContainerImage { name, image }
+    }
+
+    /// `None` for an image of Docker Hub, and for one that is never pulled.
+    fn pull(&self) -> Option<ImagePull> {
+        let (registry, path) = self
+            .image
+            .split_once('/')
+            .filter(|it| it.0.contains(['.', ':']))?;
+        let is_always = match self.image_pull_policy.as_str() {
+            "Never" => return None,
+            "" => path.ends_with(":latest") || !path.contains(':'),
+            policy => policy == "Always",
+        };
+        let host = registry.split(':').next()?.to_owned();
+        Some(ImagePull { host, is_always })
     }
 
     pub(super) fn has_host_port(&self) -> bool {
@@ -150,6 +175,11 @@ impl RawPodSpec {
             }
         }
         flags
+    }
+
+    pub(super) fn pulls(&self) -> Vec<ImagePull> {
+        let containers = self.init_containers.iter().chain(&self.containers);
+        containers.filter_map(Container::pull).collect()
     }
 
     pub(super) fn host_ports(&self) -> Vec<HostPort> {

@@ -2,6 +2,7 @@
 
 use super::{PodSpec, RawPodSpec};
 use crate::metadata::Object;
+use crate::volume::NfsSource;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
@@ -28,7 +29,7 @@ pub(super) struct PodVolume {
     )]
     disk: Option<IgnoredAny>,
     #[serde(alias = "azureFile", alias = "cephfs", alias = "glusterfs")]
-    nfs: Option<IgnoredAny>,
+    nfs: Option<NfsSource>,
     git_repo: Option<IgnoredAny>,
     host_path: Option<HostPath>,
 }
@@ -89,7 +90,7 @@ impl PodVolume {
     }
 
     pub(super) fn has_in_tree_driver(&self) -> bool {
-        self.disk.or(self.nfs).or(self.git_repo).is_some()
+        self.disk.or(self.git_repo).is_some() || self.nfs.is_some()
     }
 
     pub(super) fn put_into(self, spec: &mut PodSpec) {
@@ -100,7 +101,9 @@ impl PodVolume {
             spec.ephemeral_classes.push(class);
         } else if self.disk.is_some() {
             spec.inline_disk = Some(self.name);
-        } else if self.nfs.is_some() {
+        } else if let Some(source) = self.nfs {
+            spec.nfs_servers
+                .extend(source.server.map(|it| (self.name.clone(), it)));
             spec.shared_volumes.push(self.name);
         }
     }

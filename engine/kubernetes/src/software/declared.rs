@@ -7,7 +7,7 @@ use quorate_manifest::units::Duration;
 use quorate_placement::Labels;
 
 const PREFIX: &str = "quorate.dev/";
-const KEYS: [&str; 7] = [
+const KEYS: [&str; 9] = [
     "needs",
     "failover",
     "rto",
@@ -15,6 +15,8 @@ const KEYS: [&str; 7] = [
     "budget",
     "group",
     "data",
+    "depends-on",
+    "independent-of",
 ];
 
 /// Longer durations are typing mistakes, and their sums could overflow.
@@ -69,6 +71,10 @@ pub struct Declared {
     pub group: Option<String>,
     /// Its pods have data that must not be lost.
     pub data_required: Option<bool>,
+    /// The Services without which it cannot serve, each as `NAME` or `NAMESPACE/NAME`.
+    pub depends_on: Vec<String>,
+    /// The Services that it does not need, whatever its configuration says. `*` matches any text.
+    pub independent_of: Vec<String>,
     /// A clause for each invalid annotation.
     pub mistakes: Vec<String>,
 }
@@ -92,7 +98,7 @@ impl Declared {
         declared
     }
 
-    /// These values, and those of `weaker` where they are missing.
+    /// These values, and those of `weaker` where they are missing. Lists are joined.
     #[must_use]
     pub fn or(&self, weaker: &Self) -> Self {
         Self {
@@ -103,6 +109,8 @@ impl Declared {
             budget_required: self.budget_required.or(weaker.budget_required),
             group: self.group.as_ref().or(weaker.group.as_ref()).cloned(),
             data_required: self.data_required.or(weaker.data_required),
+            depends_on: [&self.depends_on[..], &weaker.depends_on[..]].concat(),
+            independent_of: [&self.independent_of[..], &weaker.independent_of[..]].concat(),
             mistakes: [&self.mistakes[..], &weaker.mistakes[..]].concat(),
         }
     }
@@ -120,7 +128,18 @@ impl Declared {
             let chosen = (text == yes || text == no).then(|| text == yes);
             chosen.ok_or_else(|| expected(&format!("`{yes}` or `{no}`")))
         };
+        let services = || {
+            let names = text.split(|it: char| it == ',' || it.is_whitespace());
+            let names = Vec::from_iter(names.filter(|it| !it.is_empty()).map(str::to_owned));
+            let is_valid = |it: &String| it.split('/').count() <= 2 && !it.contains(['.', ':']);
+            let is_valid = !names.is_empty() && names.iter().all(is_valid);
+            is_valid
+                .then_some(names)
+                .ok_or_else(|| expected("Services such as `redis, db/postgres`"))
+        };
         match key {
+            "depends-on" => self.depends_on = services()?,
+            "independent-of" => self.independent_of = services()?,
             "needs" => {
                 let what = "a positive number, a percentage or `majority`";
                 self.needs = Some(Needed::parse(&text).ok_or_else(|| expected(what))?);

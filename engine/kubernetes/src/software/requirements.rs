@@ -74,11 +74,12 @@ fn entry(node: &YamlNode) -> Result<(Pattern, Declared), ReadError> {
     };
     let mut declared = Declared::default();
     for field in fields.iter().filter(|it| it.key != "match") {
-        let value = field
-            .value
-            .text()
-            .ok_or("must be a single value".to_owned());
-        let result = value.and_then(|value| declared.set(&field.key, value));
+        let values = match &field.value.value {
+            YamlValue::Sequence(items) => items.iter().map(YamlNode::text).collect(),
+            _ => field.value.text().map(|it| vec![it]),
+        };
+        let values: Result<Vec<&str>, _> = values.ok_or("must be a single value".to_owned());
+        let result = values.and_then(|it| declared.set(&field.key, &it.join(", ")));
         result.map_err(|why| {
             ReadError::syntax(field.key_span.line, format!("`{}` {why}", field.key))
         })?;

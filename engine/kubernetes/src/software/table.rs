@@ -275,6 +275,18 @@ pub(super) static TABLE: &[Software] = &[
         ..REDIS_CLUSTER
     },
     Software {
+        name: "Qdrant",
+        mark: Named("qdrant"),
+        needs: None,
+        // By default, a shard has no replica.
+        shards: Some(Shards {
+            across: ShardPlace::Pod,
+            redundant_from: usize::MAX,
+        }),
+        source: "https://github.com/qdrant/qdrant/issues/4357",
+        ..ONE_POD
+    },
+    Software {
         name: "RabbitMQ",
         mark: Named("rabbitmq"),
         assumes: Some("its queues are quorum queues with a replica on each member"),

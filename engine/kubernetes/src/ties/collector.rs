@@ -142,9 +142,9 @@ impl Collector {
 
     fn not_checked(&self, kinds: &BTreeSet<Kind>) -> Vec<String> {
         let mut all: Vec<String> = self.skipped.iter().cloned().collect();
-        let modeled = Kind::ALL
-            .iter()
-            .filter(|it| is_in(object::KINDS, it.name()) && !kinds.contains(*it));
+        let modeled = Kind::ALL.iter().filter(|it| {
+            !it.is_optional() && is_in(object::KINDS, it.name()) && !kinds.contains(*it)
+        });
         let extra = EXTRA_KINDS
             .into_iter()
             .filter(|it| !self.listed.contains(it.0));

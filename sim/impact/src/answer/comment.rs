@@ -1,6 +1,7 @@
 //! The answer as a comment for a pull request.
 
 use super::Answer;
+use super::hosts::worst_hosts;
 use super::page::{assumptions, baseline, fix_blocks, shorten, unknowns};
 use super::summary::worst_workloads;
 use super::words::{cautions, headline, remedy, size, tally, unknown_names};
@@ -19,7 +20,8 @@ pub fn comment(answer: &Answer<'_>) -> String {
         sentences.extend_from_slice(&found.unmatched);
         return markdown_comment(&sentences.join(" "), &[]);
     }
-    let mut blocks = worst_workloads(answer, COMMENT_ROWS);
+    let mut blocks = worst_hosts(&answer.hosts, COMMENT_ROWS);
+    blocks.extend(worst_workloads(answer, COMMENT_ROWS));
     blocks.extend(answer.check.baseline.blocks());
     blocks.extend(cautions(answer).into_iter().map(PageBlock::Caution));
     let failing: Vec<_> = answer.failing().collect();

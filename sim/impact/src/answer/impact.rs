@@ -1,10 +1,14 @@
 //! Regroups the results of all failures by workload.
 
 use super::Check;
-use crate::control_plane::CONTROL_PLANE;
+use crate::control_plane::is_control_plane;
+use crate::dependency::Dependents;
 use crate::domain::LossKind;
+use crate::evaluator::RecoveryPhases;
 use crate::fixes::Fix;
-use crate::result::{Assessment, Hit, LossResult, LossVerdict, OtherResult, WaitingPods};
+use crate::result::{
+    Assessment, Hit, HostOutage, LossResult, LossVerdict, OtherResult, WaitingPods,
+};
 use serde::Serialize;
 use std::borrow::Cow;
 use std::cmp::Reverse;
@@ -46,6 +50,11 @@ pub struct Impact<'a> {
     /// None if the workload stays available.
     pub(super) pods_left: Option<usize>,
     pub(super) pods_at_end: usize,
+    pub(super) phases: Option<RecoveryPhases>,
+    /// The entry points and the workloads that it takes down.
+    #[serde(skip)]
+    pub(super) hosts: Vec<&'a HostOutage>,
+    pub(super) dependents: Option<&'a Dependents>,
     /// The reason in the baseline.
     pub(super) accepted: Option<String>,
 }
@@ -55,7 +64,8 @@ pub struct Impact<'a> {
 pub(super) enum Urgency {
     NotRequired,
     Survives,
-    /// It survives with fewer pods than before, or only if the cloud treats lost Nodes as assumed.
+    /// It survives with fewer pods than before, takes others down until it is back, or survives only if the cloud treats
+    /// lost Nodes as assumed.
     Fragile,
     Accepted,
     Unknown,
@@ -70,7 +80,11 @@ impl<'a> WorkloadAnswer<'a> {
 
 impl<'a> Impact<'a> {
     fn of_hit(loss: &'a LossResult, hit: &'a Hit, check: &Check) -> Self {
+        let (hosts, dependents) = loss.taken_down_by(&hit.subject);
         Self {
+            hosts,
+            dependents,
+            phases: hit.phases,
             kind: loss.kind,
             verdict: hit.verdict,
             line: hit.line,
@@ -111,6 +125,9 @@ impl<'a> Impact<'a> {
             pods: *of,
             pods_left: None,
             pods_at_end: left,
+            phases: None,
+            hosts: Vec::new(),
+            dependents: None,
             accepted: None,
         }
     }
@@ -124,7 +141,9 @@ impl<'a> Impact<'a> {
             _ if self.accepted.is_some() => Urgency::Accepted,
             LossVerdict::DoesNotHold => Urgency::Fails,
             LossVerdict::NotJudged => Urgency::Unknown,
-            LossVerdict::Holds if self.pods_at_end < self.pods || fails_otherwise => {
+            LossVerdict::Holds
+                if self.pods_at_end < self.pods || fails_otherwise || self.reach() > (0, 0) =>
+            {
                 Urgency::Fragile
             }
             LossVerdict::Holds => Urgency::Survives,
@@ -135,6 +154,11 @@ impl<'a> Impact<'a> {
     #[must_use]
     pub fn fails_check(&self) -> bool {
         self.urgency() >= Urgency::Unknown
+    }
+
+    /// The numbers of the entry points and of the workloads that it takes down.
+    pub(super) fn reach(&self) -> (usize, usize) {
+        (self.hosts.len(), self.dependents.map_or(0, |it| it.count))
     }
 
     /// Of two equal outages, the one that a smaller failure causes is worse, because it is more likely.
@@ -191,7 +215,8 @@ pub(super) fn by_workload<'a>(
     workloads.sort_by_key(|it| {
         Reverse((
             it.worst().urgency(),
-            it.subject == CONTROL_PLANE,
+            is_control_plane(it.subject),
+            it.worst().reach(),
             it.worst().severity(),
         ))
     });

@@ -73,7 +73,13 @@ pub fn metrics(answer: &Answer<'_>, now: u64) -> String {
     ];
     let single =
         single.map(|(name, help, value)| gauge(name, help, [(String::new(), value)].into()));
-    [single.concat(), labeled(answer), by_workload(answer)].concat()
+    [
+        single.concat(),
+        labeled(answer),
+        by_host(answer),
+        by_workload(answer),
+    ]
+    .concat()
 }
 
 fn labeled(answer: &Answer<'_>) -> String {
@@ -115,6 +121,34 @@ fn labeled(answer: &Answer<'_>) -> String {
             unknowns.collect(),
         ),
         gauge("baseline_findings", "Findings by state.", states.collect()),
+    ]
+    .concat()
+}
+
+fn by_host(answer: &Answer<'_>) -> String {
+    let (mut survives, mut recovery) = (Samples::new(), Samples::new());
+    for host in &answer.hosts {
+        let key = labels(&[("host", host.host)]);
+        survives.insert(key.clone(), f64::from(host.verdict == LossVerdict::Holds));
+        if host
+            .outage
+            .is_none_or(|it| it.verdict != LossVerdict::NotJudged)
+        {
+            let seconds = host.outage.map_or(Some(0), |it| it.back_after_seconds);
+            recovery.insert(key, seconds.map_or(f64::INFINITY, |it| it as f64));
+        }
+    }
+    [
+        gauge(
+            "host_survives",
+            "Whether it recovers in time, without inferred dependencies.",
+            survives,
+        ),
+        gauge(
+            "host_recovery_seconds",
+            "Its worst outage, with inferred dependencies.",
+            recovery,
+        ),
     ]
     .concat()
 }

@@ -48,9 +48,14 @@ pub fn opening(answer: &Answer<'_>) -> PageOpening {
         1..=STEPS => remedy.to_owned(),
         all => format!("These are the first {STEPS} of {all}; see \"Causes and fixes\". {remedy}"),
     };
+    let chains = answer
+        .hosts
+        .iter()
+        .take(STEPS)
+        .filter_map(|it| Some((it.sentence()?, it.chain())));
     let runs = runs(found);
     PageOpening {
-        chains: Vec::new(),
+        chains: chains.collect(),
         answers: vec![survival(found), downtime(found), at_risk(answer)],
         objectives: LossKind::ALL
             .into_iter()
@@ -134,7 +139,7 @@ fn at_risk(answer: &Answer<'_>) -> PageAnswer {
         (answer.count(Urgency::Accepted), "accepted by the baseline"),
         (
             answer.count(Urgency::Fragile),
-            "surviving with fewer pods, or only if lost Nodes are deleted",
+            "surviving with fewer pods, with an outage of their clients, or only if lost Nodes are deleted",
         ),
     ];
     let details = counts.iter().filter(|it| it.0 > 0);

@@ -1,5 +1,6 @@
 //! All results as a page.
 
+use super::hosts::{dependencies_section, hosts_section};
 use super::impact::Urgency;
 use super::tables::{WorkloadRow, failure_table, other_case_note, workload_sheet, workload_table};
 use super::words::{headline, size, tally, tone, unknown_names};
@@ -34,10 +35,17 @@ pub fn page(answer: &Answer<'_>, version: &str, purpose: PageUse) -> Page {
     blocks.extend(found.cautions.iter().cloned().map(PageBlock::Caution));
     let mut failures = PageSection::new("failures", "Failures", tally(found), blocks);
     failures.tone = tone(found.verdict);
-    let mut sections = vec![workloads(answer, purpose), fixes(answer, purpose)];
+    let chains = match purpose {
+        PageUse::Web => PAGE_ROWS,
+        PageUse::Terminal => answer.hosts.len(),
+        PageUse::Sheets => 0,
+    };
+    let mut sections = Vec::from_iter(hosts_section(&answer.hosts, chains));
+    sections.extend([workloads(answer, purpose), fixes(answer, purpose)]);
     sections.extend(baseline(answer));
     sections.extend([unknowns(answer), failures]);
     sections.extend(details(found));
+    sections.extend(dependencies_section(found));
     sections.push(assumptions(found));
     if purpose == PageUse::Web {
         sections.retain(|it| !it.blocks.is_empty() || it.id == "workloads");
@@ -128,6 +136,7 @@ fn fixes(answer: &Answer<'_>, purpose: PageUse) -> PageSection {
         .workloads
         .iter()
         .filter(|it| it.worst().urgency() >= Urgency::Accepted)
+        .chain(answer.shared())
         .collect();
     let patched = all.iter().filter(|it| !it.commands().is_empty()).count();
     let lead = match all.len() {
@@ -159,14 +168,16 @@ fn fixes(answer: &Answer<'_>, purpose: PageUse) -> PageSection {
 
 pub(super) fn fix_blocks(workloads: &[&WorkloadAnswer<'_>], most: usize) -> Vec<PageBlock> {
     let blocks = workloads.iter().take(most).map(|workload| {
-        let impacts = workload
-            .impacts
-            .iter()
-            .filter(|it| it.urgency() >= Urgency::Accepted);
+        let least = workload.worst().urgency().min(Urgency::Accepted);
+        let impacts = workload.impacts.iter().filter(|it| it.urgency() >= least);
         let texts = impacts
             .map(|it| it.description())
             .chain(workload.fix.map(|_| workload.fix_text()));
-        let commands = workload.commands().into_iter().map(PageBlock::Code);
+        let commands = workload
+            .yaml()
+            .into_iter()
+            .chain(workload.commands())
+            .map(PageBlock::Code);
         PageBlock::Details(
             workload.subject.to_owned(),
             texts.map(PageBlock::Text).chain(commands).collect(),

@@ -1,5 +1,6 @@
 //! What a terminal shows without `--full`: the verdict, the worst workloads, and their fixes.
 
+use super::hosts::worst_hosts;
 use super::impact::Urgency;
 use super::tables::{WorkloadRow, impact_cell, other_case_note, workload_table};
 use super::words::{cautions, headline, remedy, short, size, tally};
@@ -18,6 +19,7 @@ const COLUMNS: usize = 100;
 /// How much a summary shows.
 #[derive(Clone, Copy)]
 struct Room {
+    hosts: usize,
     rows: usize,
     causes: usize,
     commands: usize,
@@ -26,6 +28,7 @@ struct Room {
 
 impl Room {
     const MOST: Self = Self {
+        hosts: 5,
         rows: 8,
         causes: 3,
         commands: 3,
@@ -39,8 +42,11 @@ impl Room {
             Self { commands: 2.., .. } => self.commands -= 1,
             Self { causes: 2, .. } => self.causes -= 1,
             Self { rows: 6.., .. } => self.rows -= 1,
+            Self { hosts: 4.., .. } => self.hosts -= 1,
             Self { cautions: 4.., .. } => self.cautions -= 1,
             Self { commands: 1, .. } => self.commands -= 1,
+            Self { rows: 4.., .. } => self.rows -= 1,
+            Self { hosts: 2.., .. } => self.hosts -= 1,
             Self { rows: 2.., .. } => self.rows -= 1,
             Self { causes: 1, .. } => self.causes -= 1,
             _ => return None,
@@ -97,6 +103,7 @@ fn within(answer: &Answer<'_>, room: Room) -> Summary {
     Summary {
         verdict: headline(answer),
         groups: vec![
+            worst_hosts(&answer.hosts, room.hosts),
             worst_workloads(answer, room.rows),
             causes(answer, room),
             notes,
@@ -147,24 +154,29 @@ pub(super) fn worst_workloads(answer: &Answer<'_>, most: usize) -> Vec<PageBlock
 }
 
 fn causes(answer: &Answer<'_>, room: Room) -> Vec<PageBlock> {
-    let lacks_room = |it: &&WorkloadAnswer<'_>| {
+    let needs_warning = |it: &&WorkloadAnswer<'_>| {
         it.worst().urgency() == Urgency::Fragile
-            && it.worst().pods_left.is_none()
+            && (it.worst().pods_left.is_none() || it.worst().reach() > (0, 0))
             && !answer.check.baseline.is_used()
     };
     let all = answer
         .failing()
-        .chain(answer.workloads.iter().filter(lacks_room));
+        .chain(answer.workloads.iter().filter(needs_warning));
     let explained = all.take(room.causes).map(|workload| {
         let impact = workload.worst();
         let (sign, fix) = (impact_cell(impact).tone.sign(), workload.fix_text());
-        let text = format!("{sign} {}: {}. {fix}", impact.title, impact.cause);
+        let text = format!(
+            "{sign} {}: {}.{} {fix}",
+            impact.title,
+            impact.cause,
+            impact.reach_text()
+        );
         PageBlock::Text(text.trim_end().to_owned())
     });
     let mut blocks: Vec<PageBlock> = explained.collect();
     let has_patch = |it: &&WorkloadAnswer<'_>| it.fix.is_some_and(|it| !it.patches.is_empty());
-    let shown: Vec<_> = answer
-        .failing()
+    let fixable = || answer.failing().chain(answer.shared());
+    let shown: Vec<_> = fixable()
         .take(room.causes)
         .filter(has_patch)
         .take(room.commands)
@@ -174,16 +186,17 @@ fn causes(answer: &Answer<'_>, room: Room) -> Vec<PageBlock> {
     let mut seen = BTreeSet::new();
     lines.retain(|it| seen.insert(it.clone()));
     match (
-        answer.failing().filter(has_patch).count() - shown.len(),
+        fixable().filter(has_patch).count() - shown.len(),
         shown.len(),
     ) {
-        (0, _) => {}
+        (0, 0) => {}
+        (0, _) => lines.push("# Use --full for the same as YAML.".to_owned()),
         (all, 0) => blocks.push(PageBlock::Text(format!(
             "Use --full for the patches of {}.",
             count_text(all, "workload")
         ))),
         (more, _) => lines.push(format!(
-            "# Use --full for the patches of {}.",
+            "# Use --full for YAML, and for the patches of {}.",
             count_text(more, "more workload")
         )),
     }

@@ -36,7 +36,7 @@ pub(super) fn impact_cell(impact: &Impact<'_>) -> TableCell {
     }
 }
 
-fn recovery_cell(seconds: Option<u64>, verdict: LossVerdict) -> TableCell {
+pub(super) fn recovery_cell(seconds: Option<u64>, verdict: LossVerdict) -> TableCell {
     TableCell {
         value: seconds.map(|it| it as f64),
         ..TableCell::text(recovery(seconds, verdict))

@@ -3,6 +3,7 @@
 use super::impact::Urgency;
 use super::{Answer, Impact, WorkloadAnswer};
 use crate::control_plane::CONTROL_PLANE;
+use crate::evaluator::RecoveryPhases;
 use crate::notes::some_of;
 use crate::result::{Assessment, LossResult, LossVerdict, OtherResult};
 use quorate_manifest::text::count_text;
@@ -19,6 +20,13 @@ pub(super) fn tone(verdict: LossVerdict) -> Tone {
 
 /// The first line of every output, which agrees with the exit code.
 pub(super) fn headline(answer: &Answer<'_>) -> String {
+    match answer.leading_outage() {
+        Some(outage) => format!("{outage} {}", check_sentence(answer)),
+        None => check_sentence(answer),
+    }
+}
+
+fn check_sentence(answer: &Answer<'_>) -> String {
     if answer.check.baseline.is_used() {
         answer.check.baseline.headline()
     } else if answer.verdict() == answer.found.verdict {
@@ -113,6 +121,27 @@ pub(super) fn other_case(other: OtherResult) -> String {
     )
 }
 
+/// Begins with a space.
+fn phases_text(phases: RecoveryPhases) -> String {
+    let first = if phases.is_preempted {
+        "until a pod with a higher priority preempts it"
+    } else {
+        "for detection and eviction"
+    };
+    let parts = [
+        (phases.eviction_seconds, first),
+        (phases.node_seconds, "for a node"),
+        (phases.volume_seconds, "for its volume"),
+        (phases.waiting_seconds, "for other pods or rate limits"),
+        (phases.startup_seconds, "for startup"),
+    ];
+    let parts = parts
+        .iter()
+        .filter(|it| it.0 > 0)
+        .map(|(seconds, what)| format!("{} {what}", Span::from_secs(*seconds)));
+    format!(" It needs {}.", Vec::from_iter(parts).join(", "))
+}
+
 /// Other first words than an article can be names, whose case matters.
 fn sentence(text: &str) -> String {
     match text.strip_prefix("the ") {
@@ -132,10 +161,15 @@ pub(super) fn cautions(answer: &Answer<'_>) -> Vec<String> {
     let found = answer.found;
     let failing = found.unknowns.iter().find(|it| answer.check.fails_on(it));
     let explained = failing.or(found.unknowns.first().filter(|_| found.unknowns.len() == 1));
-    let mut all = Vec::from_iter(explained.map(|it| sentence(&it.why)));
-    all.extend(unknown_names(found).filter(|_| found.unknowns.len() > 1));
+    let mut unknowns = Vec::from_iter(explained.map(|it| sentence(&it.why)));
+    unknowns.extend(unknown_names(found).filter(|_| found.unknowns.len() > 1));
+    let mut all = if failing.is_some() {
+        std::mem::take(&mut unknowns)
+    } else {
+        Vec::new()
+    };
     for caution in &found.cautions {
-        if !all.contains(caution) {
+        if !all.contains(caution) && !unknowns.contains(caution) {
             all.push(caution.clone());
         }
     }
@@ -145,6 +179,7 @@ pub(super) fn cautions(answer: &Answer<'_>) -> Vec<String> {
             "These PodDisruptionBudgets block node drains: {budgets}."
         ));
     }
+    all.extend(unknowns);
     all
 }
 
@@ -186,10 +221,44 @@ impl Impact<'_> {
         }
     }
 
+    /// What it takes down, in sentences that each begin with a space.
+    pub(super) fn reach_text(&self) -> String {
+        let (mut text, dependents) = (String::new(), self.dependents.iter());
+        for (is_inferred, verb) in [(false, "takes"), (true, "probably takes")] {
+            let hosts = self
+                .hosts
+                .iter()
+                .filter(|it| it.is_inferred == is_inferred)
+                .map(|it| it.host.as_str());
+            let workloads = dependents.clone().flat_map(|it| {
+                if is_inferred {
+                    &it.inferred
+                } else {
+                    &it.certain
+                }
+            });
+            let names = Vec::from_iter(hosts.chain(workloads.map(|it| short(it))));
+            if !names.is_empty() {
+                text += &format!(" That {verb} down {}.", some_of(names.into_iter(), 3));
+            }
+        }
+        match self
+            .dependents
+            .filter(|it| it.count > it.certain.len() + it.inferred.len())
+        {
+            Some(all) => format!("{text} In all, {} workloads need it.", all.count),
+            None => text,
+        }
+    }
+
     /// The worst failure and its cause, the pods that are left, and the second recovery time.
     #[must_use]
     pub fn description(&self) -> String {
         let mut text = format!("{}: {}.", self.title, self.cause);
+        text.extend([
+            self.reach_text(),
+            self.phases.map(phases_text).unwrap_or_default(),
+        ]);
         if self.pods > 1 && self.pods_left.is_some() {
             text += &format!(" Pods left: {}.", self.pods_text());
         }
@@ -211,6 +280,13 @@ impl WorkloadAnswer<'_> {
         patches.map(|it| it.command.clone()).collect()
     }
 
+    /// Its patches as files for Kustomize.
+    pub(super) fn yaml(&self) -> Option<String> {
+        let patches = self.fix.iter().flat_map(|it| &it.patches);
+        Some(Vec::from_iter(patches.map(|it| it.yaml.as_str())).join("---\n"))
+            .filter(|it| !it.is_empty())
+    }
+
     /// Its fix, and the result with it; empty if it has none.
     pub(super) fn fix_text(&self) -> String {
         let Some(fix) = self.fix else {
@@ -218,7 +294,7 @@ impl WorkloadAnswer<'_> {
         };
         let summary = fix.summary.trim_end_matches('.');
         match fix.back_after_seconds.map(Span::from_secs) {
-            _ if fix.patches.is_empty() => format!("{summary}."),
+            None if fix.patches.is_empty() => format!("{summary}."),
             None | Some(Span::ZERO) => format!("Fix: {summary}. The workload then stays up."),
             Some(time) => format!("Fix: {summary}. The workload then recovers within {time}."),
         }

@@ -32,7 +32,9 @@ pub(crate) fn twin(model: &Model<'_>, id: usize) -> NodeShape {
 
 /// A new node like `like`, with the DaemonSets of the node `id`.
 fn shape(model: &Model<'_>, id: usize, like: &Node) -> NodeShape {
-    let mut node = like.placement.clone();
+    let mut node = model
+        .volume_limits
+        .node(like.placement.clone(), &like.placement.name);
     let (name, hostname) = (
         std::mem::take(&mut node.name),
         node.labels.remove(label::HOSTNAME),

@@ -38,6 +38,10 @@ pub enum CauseKind {
     VolumeLost,
     /// A webhook that is down refuses the replacement.
     Webhook,
+    /// The registry of its image is down.
+    Registry,
+    /// It waits for something that waits for itself.
+    Deadlock,
     /// A PodDisruptionBudget refuses an eviction.
     DrainBlocked,
     /// Its data is only in pods that are lost or evicted.

@@ -19,8 +19,10 @@ pub struct Evaluator {
     pub behaviors: Vec<Behavior>,
     /// The webhooks that fail closed.
     pub gates: Vec<BlockingWebhook>,
-    /// The ready pods of each CSI attacher.
-    pub attachers: Vec<Vec<Pod>>,
+    /// The CSI attachers.
+    pub attachers: Vec<Attacher>,
+    /// The image registries that run in the cluster.
+    pub registries: Vec<Registry>,
     /// The pools that add nodes for pending pods.
     pub pools: Vec<GrowingPool>,
     /// The pods that are created only when those before them in their set are ready: the number of
@@ -121,6 +123,39 @@ pub struct BlockingWebhook {
     pub templates: BTreeMap<TemplateId, bool>,
     /// The same for the nodes whose updates, and thus taints, it admits.
     pub nodes: BTreeMap<usize, bool>,
+    /// What it needs to answer.
+    pub supports: Vec<Support>,
+}
+
+/// Pods that a webhook, a controller or a registry needs.
+#[derive(Debug, Clone)]
+pub struct Support {
+    /// `cluster DNS`.
+    pub title: String,
+    /// Those that are ready.
+    pub pods: Vec<Pod>,
+    /// How many of them are needed.
+    pub needed: usize,
+}
+
+/// The controller that attaches the volumes of a CSI driver.
+#[derive(Debug, Clone)]
+pub struct Attacher {
+    /// Its ready pods.
+    pub pods: Vec<Pod>,
+    /// What these need.
+    pub supports: Vec<Support>,
+}
+
+/// An image registry that runs in the cluster.
+#[derive(Debug, Clone)]
+pub struct Registry {
+    /// Its host name.
+    pub host: String,
+    /// Its own pods, and what these need.
+    pub supports: Vec<Support>,
+    /// The templates that have an image there: `true` if a node pulls it even if it has it.
+    pub templates: BTreeMap<TemplateId, bool>,
 }
 
 /// Nodes that an autoscaler or the cloud adds.
@@ -136,6 +171,8 @@ pub struct GrowingPool {
     pub limits: ResourceList,
     /// The ready pods of its autoscaler, or `None` if that runs outside the cluster.
     pub autoscaler: Option<Vec<Pod>>,
+    /// What these pods need.
+    pub supports: Vec<Support>,
     /// From the request for a node until it is ready.
     pub provisioning: Span,
     /// Its autoscaler counts a lost zone for topology spread, even if no Node is left there.

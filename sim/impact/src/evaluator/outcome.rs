@@ -4,6 +4,7 @@ use super::fate::Fate;
 use super::input::Behavior;
 use quorate_manifest::time::Span;
 use quorate_placement::{Pod, ScheduledPods};
+use serde::Serialize;
 use std::collections::BTreeMap;
 
 /// What a loss has done.
@@ -20,6 +21,23 @@ pub struct LossOutcome {
     pub(super) new_pods: BTreeMap<Pod, ReplacementPod>,
     /// When pods that were pending before get a node.
     pub(super) unblocked: BTreeMap<Pod, Span>,
+}
+
+/// The parts of a recovery time, in their order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub struct RecoveryPhases {
+    /// The pod is not on a lost node, but has to make room for one with a higher priority.
+    pub is_preempted: bool,
+    /// Until the failure is detected, the pod is evicted and a replacement is created.
+    pub eviction_seconds: u64,
+    /// Until a node has room for it.
+    pub node_seconds: u64,
+    /// Until its volume is detached from the lost node.
+    pub volume_seconds: u64,
+    /// For other pods, such as those of a webhook or a registry, and for API rate limits.
+    pub waiting_seconds: u64,
+    /// Until it is ready.
+    pub startup_seconds: u64,
 }
 
 /// The replacement of a pod.
@@ -46,6 +64,21 @@ impl LossOutcome {
     #[must_use]
     pub fn recovery(&self, pods: &[Pod], needed: usize) -> Option<Fate> {
         Fate::of_group(pods.iter().map(|pod| self.fates.get(pod)), needed)
+    }
+
+    /// The parts of the time until the replacement of a pod is ready, of which `startup` is the last.
+    pub(crate) fn phases(&self, pod: Pod, startup: Span) -> Option<RecoveryPhases> {
+        let (new, ready) = (self.new_pods.get(&pod)?, self.fates.get(&pod)?.time()?);
+        let scheduled = new.created + (new.lead - startup);
+        let attached = scheduled.max(new.volume_free);
+        (ready >= attached + startup).then(|| RecoveryPhases {
+            is_preempted: new.from.is_none(),
+            eviction_seconds: new.created.as_secs(),
+            node_seconds: (scheduled - new.created).as_secs(),
+            volume_seconds: (attached - scheduled).as_secs(),
+            waiting_seconds: (ready - attached - startup).as_secs(),
+            startup_seconds: startup.as_secs(),
+        })
     }
 
     /// Adds a fate to what is known of a pod. Of two reasons for never, the first stays.

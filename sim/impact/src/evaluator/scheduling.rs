@@ -69,7 +69,7 @@ impl Evaluator {
     /// them behind other pods. Those can be late, too: by one garbage collection, or by a webhook.
     fn creation_delays(&self, outcome: &LossOutcome) -> BTreeMap<Pod, Span> {
         let mut delays = BTreeMap::<Pod, Span>::new();
-        if self.gates.iter().any(|it| it.loses_all_pods(outcome)) {
+        if self.loses_a_webhook(outcome) {
             return delays;
         }
         for (before, pod) in self.successions(outcome.new_pods.keys()) {

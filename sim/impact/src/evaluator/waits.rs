@@ -1,127 +1,96 @@
-//! Replacements that wait for other lost pods: those of a webhook, an autoscaler, a CSI attacher or
-//! their own StatefulSet. These can wait for each other.
+//! Replacements that wait for other lost pods: those of a webhook, an autoscaler, a CSI attacher, a
+//! registry or their own StatefulSet. These can wait for each other.
 
+use super::awaited::Awaited;
 use super::fate::{CauseKind, Fate};
-use super::input::{BlockingWebhook, Evaluator};
-use super::outcome::{LossOutcome, ReplacementPod};
-use quorate_manifest::time::Span;
+use super::input::Evaluator;
+use super::outcome::LossOutcome;
 use quorate_placement::Pod;
-use quorate_rules::next_retry;
 use std::collections::BTreeMap;
 
-/// Nodes that are lost together become NotReady up to one renewal of their Leases apart.
-const LEASE_SKEW: Span = Span::from_secs(10);
+/// For each thing that pods wait for, when it works again, or `None` if it never stops.
+type States = Vec<Option<Fate>>;
 
-impl BlockingWebhook {
-    /// Whether all its pods are evicted or stay on lost nodes, before any replacement is placed.
-    pub(super) fn loses_all_pods(&self, outcome: &LossOutcome) -> bool {
-        let is_lost = |pod| outcome.fates.contains_key(pod) || outcome.new_pods.contains_key(pod);
-        self.pods.as_ref().is_some_and(|it| it.iter().all(is_lost))
-    }
-
-    /// Whether this pod preempts one of its pods, and so was admitted while that still ran.
-    fn is_preempted_by(&self, pod: Pod, new_pods: &BTreeMap<Pod, ReplacementPod>) -> bool {
-        let mut own = self.pods.iter().flatten().filter_map(|it| new_pods.get(it));
-        own.any(|it| it.preemptor == Some(pod))
-    }
-
-    /// When it answers again, or `None` if it never stops.
-    fn recovery(&self, outcome: &LossOutcome) -> Option<Fate> {
-        match &self.pods {
-            Some(pods) => outcome.recovery(pods, 1),
-            None => Some(Fate::Unknown(String::new())),
-        }
-    }
-
-    /// What its own fate means for a replacement, if it is asked about that.
-    fn delay(&self, own: &Fate, pod: Pod, new: &ReplacementPod) -> Option<Fate> {
-        let for_node = new.from.and_then(|node| self.nodes.get(&node));
-        let is_certain = *self.templates.get(&pod.template).max(for_node)?;
-        let title = &self.title;
-        // A refused controller doubles its pauses, so it may be as late again as it has waited.
-        let retried = |back: Span| {
-            let refused = back - new.earliest;
-            (back + refused).min(new.created + next_retry(refused + LEASE_SKEW))
-        };
-        Some(match own {
-            Fate::Back(_) | Fate::Likely(..) => {
-                own.clone().map_time(|back| retried(back) + new.lead)
-            }
-            Fate::Never(..) if is_certain => Fate::Never(
-                CauseKind::Webhook,
-                format!("no new pod is admitted, because the {title} fails closed and stays down"),
-            ),
-            _ => Fate::Unknown(format!(
-                "it is not known whether the {title} admits a new pod"
-            )),
-        })
-    }
+fn stays_down(state: Option<&Fate>) -> bool {
+    matches!(state, Some(Fate::Never(..)))
 }
 
 impl Evaluator {
-    /// Begins with everything down that pods wait for, and repeats until no more of it recovers.
     pub(super) fn add_waits(&self, outcome: &mut LossOutcome) {
-        let gates = self
-            .gates
-            .iter()
-            .filter(|it| it.recovery(outcome).is_some());
-        let gates: Vec<&BlockingWebhook> = gates.collect();
-        let states_in = |outcome: &LossOutcome| -> Vec<Option<Fate>> {
-            let autoscalers = self
-                .pools
-                .iter()
-                .map(|it| outcome.recovery(it.autoscaler.as_ref()?, 1));
-            gates
-                .iter()
-                .map(|it| it.recovery(outcome))
-                .chain(autoscalers)
-                .chain(self.attachers.iter().map(|it| outcome.recovery(it, 1)))
-                .collect()
-        };
-        let mut states = states_in(outcome);
-        let lost = states.iter().flatten().count();
-        if lost == 0 {
+        let mut awaited =
+            Vec::from_iter(self.awaited().filter(|it| it.recovery(outcome).is_some()));
+        if awaited.is_empty() {
             self.wait_for_predecessors(outcome);
             return self.stand_in(outcome);
         }
-        for state in states.iter_mut().flatten() {
-            *state = Fate::Never(CauseKind::Webhook, String::new());
+        let own = outcome.fates.clone();
+        let states = self.settle(&awaited, None, &own, outcome);
+        let down = Vec::from_iter((0..states.len()).filter(|it| stays_down(states[*it].as_ref())));
+        for at in &down {
+            // It is in a deadlock if it would recover, were it not for those that wait for it.
+            let mut trial = outcome.clone();
+            self.settle(&awaited, Some(*at), &own, &mut trial);
+            let is_deadlocked = !stays_down(awaited[*at].recovery(&trial).as_ref());
+            awaited[*at].explain(outcome, is_deadlocked);
         }
-        let (own, new_pods) = (outcome.fates.clone(), outcome.new_pods.clone());
-        for _ in 0..=lost {
-            outcome.fates.clone_from(&own);
-            for (pod, new) in &new_pods {
-                let webhooks = gates
-                    .iter()
-                    .zip(&states)
-                    .filter(|it| !it.0.is_preempted_by(*pod, &new_pods));
-                let webhooks =
-                    webhooks.filter_map(|(gate, state)| gate.delay(state.as_ref()?, *pod, new));
-                let autoscaler = new
-                    .pool
-                    .and_then(|pool| states[gates.len() + pool].as_ref());
-                let autoscaler = autoscaler
-                    .map(|it| after(it, "it needs a new node, but the autoscaler", new.lead));
-                let behavior = &self.behaviors[pod.template.0];
-                let attachers = behavior.attachers.iter().filter_map(|at| {
-                    let state = states[gates.len() + self.pools.len() + at].as_ref()?;
-                    Some(after(
-                        state,
-                        "its volume has to move, but the CSI attacher",
-                        behavior.start,
-                    ))
-                });
-                for fate in webhooks.chain(autoscaler).chain(attachers) {
+        if !down.is_empty() {
+            self.wait(&awaited, &states, &own, outcome);
+        }
+    }
+
+    /// Begins with everything down that pods wait for, and repeats until no more of it recovers.
+    /// Nothing waits for the one at the index `exempt`. Returns the states that the outcome is based on.
+    fn settle(
+        &self,
+        awaited: &[Awaited<'_>],
+        exempt: Option<usize>,
+        own: &BTreeMap<Pod, Fate>,
+        outcome: &mut LossOutcome,
+    ) -> States {
+        let never = Fate::Never(CauseKind::Deadlock, String::new());
+        let counted = |at: usize| Some(&awaited[at]).filter(|_| exempt != Some(at));
+        let mut states: States = (0..awaited.len())
+            .map(|at| counted(at).map(|_| never.clone()))
+            .collect();
+        for round in (0..=awaited.len()).rev() {
+            self.wait(awaited, &states, own, outcome);
+            let next = (0..awaited.len()).map(|at| match counted(at)?.recovery(outcome)? {
+                Fate::Never(..) => Some(never.clone()),
+                fate => Some(fate),
+            });
+            let next: States = next.collect();
+            if next == states || round == 0 {
+                break;
+            }
+            states = next;
+        }
+        states
+    }
+
+    /// Makes the replacements wait. `own` has their fates without any wait.
+    fn wait(
+        &self,
+        awaited: &[Awaited<'_>],
+        states: &States,
+        own: &BTreeMap<Pod, Fate>,
+        outcome: &mut LossOutcome,
+    ) {
+        outcome.fates.clone_from(own);
+        let new_pods = std::mem::take(&mut outcome.new_pods);
+        for pod in new_pods.keys() {
+            let behavior = &self.behaviors[pod.template.0];
+            for (one, state) in awaited.iter().zip(states) {
+                if let Some(fate) = state
+                    .as_ref()
+                    .and_then(|it| one.delay(it, *pod, behavior, &new_pods))
+                {
                     outcome.worsen(*pod, fate);
                 }
             }
-            self.wait_for_predecessors(outcome);
-            self.stand_in(outcome);
-            let before = std::mem::replace(&mut states, states_in(outcome));
-            if before == states {
-                return;
-            }
         }
+        outcome.new_pods = new_pods;
+        self.wait_for_predecessors(outcome);
+        self.stand_in(outcome);
     }
 
     /// Each of these pods that is in an ordered StatefulSet, with the next of them in the same set.
@@ -145,14 +114,5 @@ impl Evaluator {
                 outcome.worsen(*pod, fate);
             }
         }
-    }
-}
-
-/// The fate of a pod that is ready `lead` after a controller is. `who` begins the reason.
-fn after(controller: &Fate, who: &str, lead: Span) -> Fate {
-    match controller {
-        Fate::Never(..) => Fate::Never(CauseKind::Unschedulable, format!("{who} stays down")),
-        Fate::Unknown(_) => Fate::Unknown(format!("{who} may stay down")),
-        back => back.clone().map_time(|ready| ready + lead),
     }
 }

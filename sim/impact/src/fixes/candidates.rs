@@ -49,7 +49,7 @@ impl<'a> Finder<'a> {
         }
     }
 
-    /// The causes come first: webhooks and operators that a workload waits for.
+    /// The causes come first: what a workload needs, and the webhooks and operators that it waits for.
     pub(super) fn candidates(&self, hit: &Hit) -> Vec<Candidate> {
         match hit.cause_kind {
             CauseKind::ControlPlane => return Vec::new(),
@@ -65,7 +65,10 @@ impl<'a> Finder<'a> {
             .filter_map(|it| self.workload(&format!("Service {}", it.service.as_ref()?)));
         let operator = own.and_then(|(key, spec)| self.operator(&key.0, spec));
         let mut seen = BTreeSet::new();
-        let keys = backends
+        let origin = hit.origin.as_ref().and_then(|it| self.workload(it));
+        let keys = origin
+            .into_iter()
+            .chain(backends)
             .chain(operator)
             .chain(own)
             .map(|it| &it.0)
@@ -108,6 +111,12 @@ impl<'a> Finder<'a> {
             }
             CauseKind::DataLost => {
                 "Give it a persistent volume, or set the annotation `quorate.dev/data` to `disposable`."
+            }
+            CauseKind::Registry => {
+                "Run the registry in several failure domains, or pull the image from outside the cluster."
+            }
+            CauseKind::Deadlock => {
+                "Keep one of the workloads that wait for each other running in every failure."
             }
             CauseKind::Webhook => "Run the webhook in several failure domains.",
             CauseKind::DrainBlocked => "Add a replica, or let the budget allow one eviction.",

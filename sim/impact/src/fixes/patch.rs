@@ -1,11 +1,12 @@
 //! A patch as kubectl takes it. A trial applies the same text that users see.
 
+use super::yaml;
 use crate::overlay::{ControllerKey, roll_out};
 use quorate_kubernetes::{Controller, Kind, Name, Objects, pod_from_json};
 use quorate_manifest::manifest::BudgetRule;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -27,6 +28,8 @@ pub struct Patch {
     pub patch_type: &'static str,
     /// One line of JSON.
     pub patch: String,
+    /// The same as a file for Kustomize.
+    pub yaml: String,
     /// The command for a POSIX shell.
     pub command: String,
     #[serde(skip)]
@@ -79,6 +82,7 @@ impl Patch {
                 "kubectl patch {resource}{flag} --type {patch_type} -p {}",
                 quoted(&patch)
             ),
+            yaml: file(&kind, namespace, name, body),
             kind,
             namespace: namespace.cloned(),
             name: name.to_owned(),
@@ -91,6 +95,22 @@ impl Patch {
     pub(super) fn target(&self) -> &PatchTarget {
         &self.target
     }
+}
+
+/// `kind` has its API group if it is a custom resource.
+fn file(kind: &str, namespace: Option<&String>, name: &str, body: &Value) -> String {
+    let kind = kind.split('.').next().unwrap_or(kind);
+    let mut metadata = json!({"name": name});
+    if let Some(namespace) = namespace {
+        metadata["namespace"] = namespace.as_str().into();
+    }
+    let parts = [
+        json!({"apiVersion": Kind::named(kind).map(Kind::api_version)}),
+        json!({"kind": kind}),
+        json!({"metadata": metadata}),
+    ];
+    let lines = parts.iter().chain([body]).flat_map(yaml::lines);
+    lines.map(|it| it + "\n").collect()
 }
 
 fn quoted(word: &str) -> String {

@@ -20,17 +20,24 @@ fn pruned(mut value: Value) -> Value {
 }
 
 /// Requires an even spread over the values of `key`, and keeps the constraints for other keys.
-/// `revision` is the label that keeps old pods from counting during a rolling update.
+/// `revision` is the label that keeps old pods from counting during a rolling update. `minor` is the cluster's version.
 pub(super) fn spread(
     pod: &PodTemplate,
     selector: &LabelSelector,
     key: &str,
     revision: Option<&str>,
+    minor: u32,
 ) -> Fields {
+    // Earlier versions drop these fields by default.
+    let (has_policies, revision) = (minor >= 26, revision.filter(|_| minor >= 27));
     let new = SpreadConstraint {
         topology_key: key.to_owned(),
         selector: Some(selector.clone()),
-        node_taints_policy: InclusionPolicy::Honor,
+        node_taints_policy: if has_policies {
+            InclusionPolicy::Honor
+        } else {
+            InclusionPolicy::Ignore
+        },
         match_label_keys: revision.map(str::to_owned).into_iter().collect(),
         ..SpreadConstraint::default()
     };

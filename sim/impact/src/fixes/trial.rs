@@ -1,12 +1,13 @@
 //! Evaluates patched objects, and compares the result with that before.
 
+use super::node::add_like;
 use super::patch::{Patch, apply};
 use crate::assess::assess_in;
 use crate::domain::LossKind;
 use crate::judge::Detail;
 use crate::options::LossOptions;
 use crate::result::{Assessment, LossVerdict};
-use quorate_kubernetes::Objects;
+use quorate_kubernetes::{Node, Objects};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -60,7 +61,16 @@ impl<'a> FixTrials<'a> {
     }
 
     pub(super) fn run(&mut self, patches: BTreeSet<Patch>) -> Trial {
+        self.run_on(Objects::clone(&self.objects), patches)
+    }
+
+    pub(super) fn run_with_node(&mut self, sample: &Node) -> Trial {
         let mut objects = Objects::clone(&self.objects);
+        add_like(&mut objects, sample);
+        self.run_on(objects, BTreeSet::new())
+    }
+
+    fn run_on(&mut self, mut objects: Objects, patches: BTreeSet<Patch>) -> Trial {
         let is_applied = apply(&mut objects, patches.difference(&self.patches)).is_some();
         let adds_nodes = objects.nodes.len() > self.objects.nodes.len();
         if adds_nodes {

@@ -105,7 +105,8 @@ impl<'a> Patchable<'a> {
             } else {
                 label::HOSTNAME
             };
-            let mut fields = spread(pod, selector, topology, revision);
+            let minor = self.objects.nodes.values().filter_map(|it| it.minor).max();
+            let mut fields = spread(pod, selector, topology, revision, minor.unwrap_or(u32::MAX));
             fields.extend(free.clone());
             let over = if topology == label::ZONE {
                 "zones"

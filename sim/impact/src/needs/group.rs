@@ -172,6 +172,7 @@ impl Group {
             pods,
             needed,
             rto: self.declared.rto,
+            is_hidden: false,
         }
     }
 

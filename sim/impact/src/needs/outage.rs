@@ -17,6 +17,8 @@ pub(crate) struct Need {
     pub(crate) needed: usize,
     /// Its own recovery time objective.
     pub(crate) rto: Option<Span>,
+    /// It counts only through what depends on it.
+    pub(crate) is_hidden: bool,
     pub(super) rule: OutageRule,
     pub(super) leader: Option<Leader>,
     pub(super) storage: Storage,

@@ -184,3 +184,25 @@ fn aks() {
         Some(60)
     );
 }
+
+#[test]
+fn shards_without_replicas_are_unknown_until_a_need_is_declared() {
+    let verdict = |app: App| small().run(app.disks(), "a1 b1 c1").assess().verdict;
+    let all = [
+        stateful("search/qdrant"),
+        stateful("search/qdrant").declare("needs", "2"),
+    ];
+    assert_eq!(
+        all.map(verdict),
+        [crate::LossVerdict::NotJudged, crate::LossVerdict::Holds]
+    );
+}
+
+#[test]
+fn etcd_of_kops_loses_its_quorum_with_a_zone() {
+    let etcd = app("v1/Node", "kube-system/etcd").labels("k8s-app=etcd-manager-main");
+    expect(
+        &small().run(etcd, "a1 a2 b1").assess(),
+        &["zone-a the control plane"],
+    );
+}

@@ -10,6 +10,7 @@ use quorate_kubernetes::software::{self, Declared};
 use quorate_kubernetes::{Name, PodDisruptionBudget, Service, ServiceType};
 use quorate_manifest::time::Span;
 use quorate_placement::LabelSelector;
+use std::collections::BTreeSet;
 
 /// The labels by which a selector picks one particular member.
 const IDENTITY: [&str; 4] = [
@@ -84,6 +85,27 @@ pub(super) fn needs(
     services.chain(budgets).collect()
 }
 
+/// The groups with ready pods behind a Service, and its own need unless theirs already tell when it serves.
+pub(super) fn backends(
+    model: &Model<'_>,
+    groups: &Groups,
+    name: &Name,
+    rto: Span,
+) -> Option<(Vec<usize>, Option<Need>)> {
+    let service = model.objects.services.get(name)?;
+    let selection = Selection::all(model, groups, name, service.selector.as_ref()?);
+    let ids = selection
+        .pods
+        .iter()
+        .map(|it| groups.of_workload[model.pods[*it].workload]);
+    let ids = BTreeSet::from_iter(ids);
+    ids.iter()
+        .find(|it| groups.all[**it].declared.ephemeral != Some(true))?;
+    let is_covered = ids.len() == 1 && selection.is_covered(service.is_headless);
+    let need = (!is_covered).then(|| selection.need(format!("Service {name}"), service.line, rto));
+    Some((ids.into_iter().collect(), need))
+}
+
 impl<'m, 'a> Selection<'m, 'a> {
     fn of(
         model: &'m Model<'a>,
@@ -91,6 +113,16 @@ impl<'m, 'a> Selection<'m, 'a> {
         name: &Name,
         selector: &'m LabelSelector,
     ) -> Option<Self> {
+        let matters = |it: &&Group| !it.is_ignored && it.declared.ephemeral != Some(true);
+        Some(Self::all(model, groups, name, selector)).filter(|it| it.groups.iter().any(matters))
+    }
+
+    fn all(
+        model: &'m Model<'a>,
+        groups: &'m Groups,
+        name: &Name,
+        selector: &'m LabelSelector,
+    ) -> Self {
         let pods = model.serving(&model.select(&name.namespace, selector));
         let mut ids: Vec<usize> = pods
             .iter()
@@ -98,15 +130,12 @@ impl<'m, 'a> Selection<'m, 'a> {
             .collect();
         ids.dedup();
         let groups: Vec<&Group> = ids.into_iter().map(|it| &groups.all[it]).collect();
-        let matters = groups
-            .iter()
-            .any(|it| !it.is_ignored && it.declared.ephemeral != Some(true));
-        matters.then_some(Self {
+        Self {
             model,
             selector,
             pods,
             groups,
-        })
+        }
     }
 
     fn need(self, subject: String, line: usize, usual: Span) -> Need {

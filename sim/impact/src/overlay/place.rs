@@ -101,7 +101,9 @@ fn register(model: &Model<'_>, cluster: &mut Cluster, created: &[NewPod]) -> Vec
     let pods = created.iter().zip(model.pods.len()..).map(|(new, id)| {
         let pod = &model.objects.pods[&new.name];
         let template = *templates.entry(Arc::as_ptr(&pod.spec)).or_insert_with(|| {
-            let mut template = model.objects.resolve(&pod.spec).template;
+            let mut template = model
+                .volume_limits
+                .template(&model.objects.resolve(&pod.spec));
             let (controller, _) = owners(model.objects, &new.name, pod);
             template.owner_selector = controller.and_then(|it| it.selector.clone());
             cluster.add_template(template)

@@ -1,0 +1,87 @@
+//! Finds what may be the addresses of servers in the value of a setting, or in a configuration file.
+
+/// The name of a setting whose value is an address ends with one of these, or with its plural.
+const ADDRESS_NAMES: &str = "addr addres backend broker dsn endpoint host hostname node proxy_pas \
+    seed server service svc target upstream uri url";
+
+/// Settings with these names list hosts without calling them.
+const OTHER_NAMES: [&str; 6] = [
+    "no_proxy",
+    "noproxy",
+    "allowed",
+    "cors",
+    "origin",
+    "advertise",
+];
+
+/// A host that may be a Service. Until it matches one, it can be any text, and must not be shown.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Address {
+    pub(super) host: String,
+    /// The Service has to have this port, because `redis:7` can also be an image.
+    pub(super) required_port: Option<u16>,
+}
+
+/// The addresses in the value of the setting with this name. A file has the names of its settings in its text.
+pub(super) fn find(name: &str, value: &str) -> Vec<Address> {
+    let is_separator = |it: char| it.is_whitespace() || ",;=\"'`()[]{}<>|\\".contains(it);
+    let mut found = Vec::new();
+    if is_about_other_hosts(name) {
+        return found;
+    }
+    let is_address_setting = is_address_name(name);
+    for line in value.lines().filter(|it| !it.trim_start().starts_with('#')) {
+        let mut previous = "";
+        // JSON leaves its colon between two quotes.
+        for word in line
+            .split(is_separator)
+            .filter(|it| !matches!(*it, "" | ":"))
+        {
+            let is_expected = || is_address_setting || is_address_name(previous);
+            found.extend(address(word, is_expected).filter(|_| !is_about_other_hosts(previous)));
+            previous = word;
+        }
+    }
+    found.sort_unstable();
+    found.dedup();
+    found
+}
+
+/// `is_expected` says whether the context calls for an address, without which a name could be any word.
+fn address(word: &str, is_expected: impl FnOnce() -> bool) -> Option<Address> {
+    let (is_url, rest) = word
+        .rsplit_once("://")
+        .map_or((false, word), |it| (true, it.1.trim_start_matches('/')));
+    let after_credentials = rest.rsplit('@').next()?;
+    let authority = after_credentials.split(['/', '?', '#']).next()?;
+    let (host, port) = match authority.split_once(':') {
+        Some((host, port)) => (host, port.parse::<u16>().ok()),
+        None => (authority, None),
+    };
+    let host = host.trim_end_matches('.');
+    let is_host_byte =
+        |it: u8| it.is_ascii_lowercase() || it.is_ascii_digit() || b".-".contains(&it);
+    if host.is_empty() || host.len() > 253 || !host.bytes().all(is_host_byte) {
+        return None;
+    }
+    // A word that ends with a colon is a key of YAML.
+    let is_certain = is_url || host.contains(".svc") || !word.ends_with(':') && is_expected();
+    (is_certain || port.is_some()).then(|| Address {
+        host: host.to_owned(),
+        required_port: port.filter(|_| !is_certain),
+    })
+}
+
+fn is_address_name(name: &str) -> bool {
+    let name = name.trim_end_matches([':', 's', 'S']).as_bytes();
+    ADDRESS_NAMES.split_whitespace().any(|ending| {
+        let ending = ending.trim_end_matches('s').as_bytes();
+        let start = name.len().checked_sub(ending.len());
+        start.is_some_and(|at| name[at..].eq_ignore_ascii_case(ending))
+    })
+}
+
+fn is_about_other_hosts(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    OTHER_NAMES.iter().any(|it| name.contains(it))
+}

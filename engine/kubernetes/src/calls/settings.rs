@@ -1,0 +1,158 @@
+//! Reduces the configuration of a pod, and a ConfigMap, to the addresses in it.
+
+use super::addresses::{self, Address};
+use crate::cursor::value_at;
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+/// Stands for the namespace of the pod in a host name. No namespace can have this name.
+pub(super) const OWN_NAMESPACE: &str = "-";
+
+/// References between variables could make a value grow exponentially.
+const LONGEST_VALUE: usize = 1 << 16;
+
+/// What the configuration of a pod says about the servers that it calls.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Settings {
+    pub(super) addresses: Vec<ConfiguredAddress>,
+    /// The ConfigMaps that it uses, each with the key if it uses only one.
+    pub(super) config_maps: Vec<(String, Option<String>)>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct ConfiguredAddress {
+    /// The setting, without its value: `variable DATABASE_URL`.
+    pub(super) evidence: String,
+    pub(super) address: Address,
+}
+
+/// The addresses in a ConfigMap, by key.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct ConfigMap(BTreeMap<String, Vec<ConfiguredAddress>>);
+
+fn configured(name: &str, value: &str, evidence: impl Fn() -> String) -> Vec<ConfiguredAddress> {
+    let found = addresses::find(name, value).into_iter();
+    let found = found.map(|address| ConfiguredAddress {
+        evidence: evidence(),
+        address,
+    });
+    found.collect()
+}
+
+fn items(value: &Value) -> impl Iterator<Item = &Value> {
+    value.as_array().into_iter().flatten()
+}
+
+impl Settings {
+    /// `fields` is a sequence of JSON objects, each with one field of a container or a volume.
+    pub(crate) fn read(fields: &[u8]) -> Self {
+        let (mut settings, mut variables) = (Self::default(), BTreeMap::new());
+        let fields = serde_json::Deserializer::from_slice(fields).into_iter::<Value>();
+        let fields: Vec<Value> = fields.map_while(Result::ok).collect();
+        for variable in fields.iter().flat_map(|it| items(&it["env"])) {
+            settings.add_variable(variable, &mut variables);
+        }
+        for field in &fields {
+            settings.add_arguments(&field["command"], &variables);
+            settings.add_arguments(&field["args"], &variables);
+            let whole = items(&field["envFrom"]).map(|it| &it["configMapRef"]);
+            let projected = items(&field["projected"]["sources"]).map(|it| &it["configMap"]);
+            for reference in whole.chain(projected).chain([&field["configMap"]]) {
+                settings.add_config_map(reference);
+            }
+        }
+        settings
+    }
+
+    fn add_variable(&mut self, variable: &Value, variables: &mut BTreeMap<String, String>) {
+        let (name, source) = (
+            variable["name"].as_str().unwrap_or_default(),
+            &variable["valueFrom"],
+        );
+        self.add_config_map(&source["configMapKeyRef"]);
+        if source["fieldRef"]["fieldPath"] == "metadata.namespace" {
+            variables.insert(name.to_owned(), OWN_NAMESPACE.to_owned());
+        } else if let Some(value) = variable["value"].as_str() {
+            let value = expand(value, variables);
+            // A saved dump has the evidence as the name.
+            let evidence = || match name.contains(' ') {
+                true => name.to_owned(),
+                false => format!("variable {name}"),
+            };
+            self.addresses.extend(configured(name, &value, evidence));
+            variables.insert(name.to_owned(), value);
+        }
+    }
+
+    /// A short flag is never named, because its value can follow it without a separator.
+    fn add_arguments(&mut self, arguments: &Value, variables: &BTreeMap<String, String>) {
+        let is_flag = |text: &str| {
+            let name = text.strip_prefix("--").unwrap_or_default();
+            !name.is_empty()
+                && name
+                    .chars()
+                    .all(|it| it.is_ascii_alphanumeric() || "-_.".contains(it))
+        };
+        let mut previous = "";
+        for argument in items(arguments).filter_map(Value::as_str) {
+            let own = argument.split_once('=').filter(|it| is_flag(it.0));
+            let (flag, value) = own.unwrap_or((previous, argument));
+            previous = if is_flag(argument) { argument } else { "" };
+            if previous.is_empty() {
+                let evidence = || match flag {
+                    "" => "command line".to_owned(),
+                    flag => format!("argument {flag}"),
+                };
+                self.addresses
+                    .extend(configured(flag, &expand(value, variables), evidence));
+            }
+        }
+    }
+
+    fn add_config_map(&mut self, reference: &Value) {
+        if let Some(name) = reference["name"].as_str() {
+            let key = reference["key"].as_str().map(str::to_owned);
+            self.config_maps.push((name.to_owned(), key));
+        }
+    }
+}
+
+/// Replaces each `$(NAME)` by the value of that variable, as the kubelet does.
+fn expand(text: &str, variables: &BTreeMap<String, String>) -> String {
+    let mut parts = text.split("$(");
+    let mut expanded = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let reference = part
+            .split_once(')')
+            .filter(|_| expanded.len() < LONGEST_VALUE);
+        match reference.and_then(|(name, rest)| Some((variables.get(name)?, rest))) {
+            Some((value, rest)) => expanded.extend([value, rest]),
+            None => expanded.extend(["$(", part]),
+        }
+    }
+    expanded
+}
+
+impl ConfigMap {
+    /// `None` if it has no data.
+    pub(crate) fn read(name: &str, json: &[u8]) -> Option<Self> {
+        let data: BTreeMap<String, Value> =
+            serde_json::from_slice(value_at(json, &["data"])?).ok()?;
+        let keys = data.iter().filter_map(|(key, value)| {
+            let found = configured(key, value.as_str()?, || {
+                format!("key {key} of ConfigMap {name}")
+            });
+            (!found.is_empty()).then(|| (key.clone(), found))
+        });
+        Some(Self(keys.collect()))
+    }
+
+    /// Those of one key, or of all.
+    pub(super) fn addresses(&self, key: Option<&str>) -> impl Iterator<Item = &ConfiguredAddress> {
+        let keys = self
+            .0
+            .iter()
+            .filter(move |it| key.is_none_or(|key| it.0 == key));
+        keys.flat_map(|it| it.1)
+    }
+}

@@ -1,0 +1,63 @@
+//! Adds the objects of the kinds that an input may lack. A mistake in one of them never makes the input invalid.
+
+use super::Objects;
+use crate::autoscaling;
+use crate::calls::ConfigMap;
+use crate::cursor::text_at;
+use crate::kind::Kind;
+use crate::metadata::Name;
+use crate::route::{Gateway, IngressClass, Route};
+use crate::stream::RawObject;
+use serde_json::Value;
+
+fn name_of(json: &[u8], namespace: Option<&str>) -> Name {
+    let text = |field| text_at(json, &["metadata", field]);
+    Name {
+        namespace: text("namespace").unwrap_or_else(|| namespace.unwrap_or("default").to_owned()),
+        name: text("name").unwrap_or_default(),
+    }
+}
+
+impl Objects {
+    /// Keeps only its addresses, and never saves it.
+    pub(super) fn add_config_map(&mut self, raw: &RawObject<'_>, namespace: Option<&str>) {
+        self.node_groups.extend(autoscaling::node_groups(raw));
+        self.kinds.insert(Kind::ConfigMap);
+        let name = name_of(raw.json, namespace);
+        let addresses = ConfigMap::read(&name.name, raw.json);
+        self.config_maps.insert(name, addresses.unwrap_or_default());
+    }
+
+    /// Adds a route, an IngressClass, a Gateway or a CSINode.
+    pub(super) fn insert_optional(&mut self, kind: Kind, raw: &RawObject<'_>) {
+        let object: Value = serde_json::from_slice(raw.json).unwrap_or_default();
+        let name = name_of(raw.json, None);
+        match kind {
+            Kind::Ingress => {
+                let route = Route::of_ingress(&name, raw.line, &object);
+                self.routes.insert((kind, name), route);
+            }
+            Kind::HTTPRoute => {
+                let route = Route::of_http_route(&name, raw.line, &object);
+                self.routes.insert((kind, name), route);
+            }
+            Kind::IngressClass => {
+                self.ingress_classes
+                    .insert(name.name, IngressClass::of(&object));
+            }
+            Kind::Gateway => {
+                self.gateways.insert(name, Gateway::of(&object));
+            }
+            _ => {
+                let drivers = object["spec"]["drivers"].as_array().into_iter().flatten();
+                let limits = drivers.filter_map(|it| {
+                    Some((
+                        it["name"].as_str()?.to_owned(),
+                        it["allocatable"]["count"].as_u64()?,
+                    ))
+                });
+                self.volume_limits.insert(name.name, limits.collect());
+            }
+        }
+    }
+}

@@ -1,0 +1,224 @@
+//! What a replacement pod can wait for: a webhook, an autoscaler, a CSI attacher or a registry.
+
+use super::fate::{CauseKind, Fate};
+use super::input::{Behavior, BlockingWebhook, Evaluator, Registry, Support};
+use super::outcome::{LossOutcome, ReplacementPod};
+use quorate_manifest::time::Span;
+use quorate_placement::Pod;
+use quorate_rules::next_retry;
+use std::collections::BTreeMap;
+
+/// Nodes that are lost together become NotReady up to one renewal of their Leases apart.
+const LEASE_SKEW: Span = Span::from_secs(10);
+
+/// The kubelet's longest pause between two attempts to pull an image.
+const LONGEST_PULL_BACKOFF: Span = Span::from_secs(300);
+
+pub(super) struct Awaited<'e> {
+    role: Role<'e>,
+    /// Its own ready pods, if it has any in the cluster.
+    pods: Option<&'e [Pod]>,
+    supports: &'e [Support],
+    /// Continues a sentence about it, if it does not recover.
+    why_down: String,
+    is_deadlocked: bool,
+}
+
+#[derive(Clone, Copy)]
+enum Role<'e> {
+    Webhook(&'e BlockingWebhook),
+    /// With the index of its pool.
+    Autoscaler(usize),
+    /// With its own index.
+    Attacher(usize),
+    Registry(&'e Registry),
+}
+
+impl Evaluator {
+    pub(super) fn awaited(&self) -> impl Iterator<Item = Awaited<'_>> {
+        let webhooks = self
+            .gates
+            .iter()
+            .map(|it| (Role::Webhook(it), it.pods.as_deref(), &it.supports));
+        let pools = self.pools.iter().enumerate();
+        let pools =
+            pools.map(|(at, it)| (Role::Autoscaler(at), it.autoscaler.as_deref(), &it.supports));
+        let attachers = self.attachers.iter().enumerate();
+        let attachers =
+            attachers.map(|(at, it)| (Role::Attacher(at), Some(&*it.pods), &it.supports));
+        let registries = self
+            .registries
+            .iter()
+            .map(|it| (Role::Registry(it), None, &it.supports));
+        let all = webhooks.chain(pools).chain(attachers).chain(registries);
+        all.map(|(role, pods, supports)| Awaited {
+            role,
+            pods,
+            supports,
+            why_down: String::new(),
+            is_deadlocked: false,
+        })
+    }
+
+    /// The lost pods without which a replacement has to wait.
+    pub(crate) fn awaited_pods(&self, is_lost: impl Fn(&Pod) -> bool) -> Vec<Pod> {
+        let mut found = Vec::new();
+        for awaited in self.awaited() {
+            for (pods, _) in awaited.groups().filter(|it| is_short(*it, &is_lost)) {
+                found.extend(pods.iter().copied().filter(&is_lost));
+            }
+        }
+        found
+    }
+
+    /// Whether a webhook stops, before any replacement is placed.
+    pub(super) fn loses_a_webhook(&self, outcome: &LossOutcome) -> bool {
+        let is_lost =
+            |pod: &Pod| outcome.fates.contains_key(pod) || outcome.new_pods.contains_key(pod);
+        let mut webhooks = self.awaited().take(self.gates.len());
+        webhooks.any(|it| it.groups().any(|it| is_short(it, &is_lost)))
+    }
+}
+
+fn is_short((pods, needed): (&[Pod], usize), is_lost: &impl Fn(&Pod) -> bool) -> bool {
+    pods.iter().filter(|it| !is_lost(it)).take(needed).count() < needed
+}
+
+impl<'e> Awaited<'e> {
+    /// The sets of pods that it needs, each with how many of them.
+    fn groups(&self) -> impl Iterator<Item = (&'e [Pod], usize)> + use<'e> {
+        let supports = self.supports.iter().map(|it| (&*it.pods, it.needed));
+        self.pods.map(|it| (it, 1)).into_iter().chain(supports)
+    }
+
+    /// When it works again, or `None` if it never stops.
+    pub(super) fn recovery(&self, outcome: &LossOutcome) -> Option<Fate> {
+        if let (Role::Webhook(_), None) = (self.role, self.pods) {
+            return Some(Fate::Unknown(String::new()));
+        }
+        let fates = self
+            .groups()
+            .filter_map(|(pods, needed)| outcome.recovery(pods, needed));
+        fates.reduce(Fate::and)
+    }
+
+    /// Notes why it does not recover.
+    pub(super) fn explain(&mut self, outcome: &LossOutcome, is_deadlocked: bool) {
+        let stays_down =
+            |pods, needed| matches!(outcome.recovery(pods, needed), Some(Fate::Never(..)));
+        let support = self
+            .supports
+            .iter()
+            .find(|it| stays_down(&it.pods, it.needed));
+        self.why_down = match support {
+            Some(it) if !self.pods.is_some_and(|it| stays_down(it, 1)) => {
+                format!("needs {}, which stays down", it.title)
+            }
+            _ => "stays down".to_owned(),
+        };
+        self.why_down += if is_deadlocked { " (a deadlock)" } else { "" };
+        self.is_deadlocked = is_deadlocked;
+    }
+
+    /// What its own fate means for the replacement of a pod, if that waits for it.
+    pub(super) fn delay(
+        &self,
+        own: &Fate,
+        pod: Pod,
+        behavior: &Behavior,
+        new_pods: &BTreeMap<Pod, ReplacementPod>,
+    ) -> Option<Fate> {
+        let new = &new_pods[&pod];
+        let after =
+            |who: &str, lead| self.after(own, who, CauseKind::Unschedulable, |ready| ready + lead);
+        match self.role {
+            Role::Webhook(webhook) => self.admission(webhook, own, pod, new_pods),
+            Role::Autoscaler(pool) => (new.pool == Some(pool))
+                .then(|| after("it needs a new node, but the autoscaler", new.lead)),
+            Role::Attacher(at) => {
+                let is_needed = behavior.attachers.contains(&at);
+                is_needed.then(|| {
+                    after(
+                        "its volume has to move, but the CSI attacher",
+                        behavior.start,
+                    )
+                })
+            }
+            Role::Registry(registry) => {
+                let is_always = *registry.templates.get(&pod.template)?;
+                let who = format!("its image is in the registry {}, which", registry.host);
+                let retried = |back: Span| {
+                    back + (back - new.earliest).min(LONGEST_PULL_BACKOFF) + behavior.start
+                };
+                Some(match self.after(own, &who, CauseKind::Registry, retried) {
+                    Fate::Never(_, why) if !is_always => Fate::Unknown(format!(
+                        "it starts only if its new node has the image: {why}"
+                    )),
+                    fate => fate,
+                })
+            }
+        }
+    }
+
+    /// `who` begins the reason.
+    fn after(
+        &self,
+        own: &Fate,
+        who: &str,
+        kind: CauseKind,
+        ready: impl FnOnce(Span) -> Span,
+    ) -> Fate {
+        let kind = if self.is_deadlocked {
+            CauseKind::Deadlock
+        } else {
+            kind
+        };
+        match own {
+            Fate::Never(..) => Fate::Never(kind, format!("{who} {}", self.why_down)),
+            Fate::Unknown(_) => Fate::Unknown(format!("{who} may stay down")),
+            back => back.clone().map_time(ready),
+        }
+    }
+
+    fn admission(
+        &self,
+        webhook: &BlockingWebhook,
+        own: &Fate,
+        pod: Pod,
+        new_pods: &BTreeMap<Pod, ReplacementPod>,
+    ) -> Option<Fate> {
+        let new = &new_pods[&pod];
+        let for_node = new.from.and_then(|node| webhook.nodes.get(&node));
+        let is_certain = *webhook.templates.get(&pod.template).max(for_node)?;
+        // A pod that preempts one of the webhook's was admitted while that still ran.
+        let mut replaced = webhook
+            .pods
+            .iter()
+            .flatten()
+            .filter_map(|it| new_pods.get(it));
+        if replaced.any(|it| it.preemptor == Some(pod)) {
+            return None;
+        }
+        let title = &webhook.title;
+        // A refused controller doubles its pauses, so it may be as late again as it has waited.
+        let retried = |back: Span| {
+            let refused = back - new.earliest;
+            (back + refused).min(new.created + next_retry(refused + LEASE_SKEW))
+        };
+        Some(match own {
+            Fate::Back(_) | Fate::Likely(..) => {
+                own.clone().map_time(|back| retried(back) + new.lead)
+            }
+            Fate::Never(..) if is_certain => Fate::Never(
+                CauseKind::Webhook,
+                format!(
+                    "no new pod is admitted, because the {title} fails closed and {}",
+                    self.why_down
+                ),
+            ),
+            _ => Fate::Unknown(format!(
+                "it is not known whether the {title} admits a new pod"
+            )),
+        })
+    }
+}

@@ -1,0 +1,205 @@
+//! Adds a vertex for a Service when something first depends on it.
+
+use super::graph::{Edge, Graph, Vertex, VertexKind};
+use crate::dependency::Relation;
+use crate::model::Model;
+use crate::needs::groups::Groups;
+use crate::needs::outage::Need;
+use crate::needs::selection;
+use crate::options::LossOptions;
+use quorate_kubernetes::software::{Declared, Pattern};
+use quorate_kubernetes::{Name, ServiceResolver};
+use std::collections::{BTreeMap, BTreeSet};
+
+pub(super) struct Builder<'m, 'a> {
+    pub(super) model: &'m Model<'a>,
+    pub(super) groups: &'m Groups,
+    pub(super) options: &'m LossOptions,
+    pub(super) resolver: ServiceResolver<'m>,
+    pub(super) graph: Graph,
+    /// The subjects that have a need already.
+    judged: BTreeSet<&'m str>,
+    pub(super) needs: Vec<Need>,
+    services: BTreeMap<Name, Option<usize>>,
+}
+
+impl<'m, 'a> Builder<'m, 'a> {
+    pub(super) fn new(
+        model: &'m Model<'a>,
+        groups: &'m Groups,
+        options: &'m LossOptions,
+        judged: &'m [Need],
+    ) -> Self {
+        let vertices = groups.all.iter().map(|group| {
+            let rto = group.declared.rto.unwrap_or(options.rto);
+            let line = model.workloads[group.workloads[0]].line;
+            Vertex {
+                is_judged: group.is_needed && !group.is_ignored,
+                ..Vertex::new(group.title(), line, VertexKind::Workload, rto)
+            }
+        });
+        Self {
+            model,
+            groups,
+            options,
+            resolver: ServiceResolver::new(model.objects),
+            graph: Graph {
+                vertices: vertices.collect(),
+                of_workload: groups.of_workload.clone(),
+                ..Graph::default()
+            },
+            judged: judged.iter().map(|it| it.subject.as_str()).collect(),
+            needs: Vec::new(),
+            services: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn add(&mut self, vertex: Vertex) -> usize {
+        self.graph.vertices.push(vertex);
+        self.graph.vertices.len() - 1
+    }
+
+    /// Evaluates a need that is not judged, because something depends on it.
+    fn observe(&mut self, need: Need) {
+        if !self.judged.contains(need.subject.as_str()) {
+            self.needs.push(Need {
+                is_hidden: true,
+                ..need
+            });
+        }
+    }
+
+    /// Prepares a group with ready pods for the edges that lead to it.
+    pub(super) fn target(&mut self, group: usize) -> usize {
+        if self.graph.vertices[group].pods.is_empty() {
+            let (model, need) = (
+                self.model,
+                self.groups.all[group].need(self.model, self.options),
+            );
+            let vertex = &mut self.graph.vertices[group];
+            (vertex.pods, vertex.needed) = (need.pods.clone(), need.needed);
+            if let [pod] = need.pods[..]
+                && model.volumes(pod).any(|it| !it.1.is_shared)
+            {
+                vertex.volume_node = Some(model.nodes[model.pods[pod].node].placement.name.clone());
+            }
+            self.observe(need);
+        }
+        group
+    }
+
+    /// The vertex of a Service. It has none if it leads out of the cluster, or has no ready pod.
+    pub(super) fn service(&mut self, name: &Name) -> Option<usize> {
+        if let Some(known) = self.services.get(name) {
+            return *known;
+        }
+        let vertex = self.add_service(name);
+        self.services.insert(name.clone(), vertex);
+        vertex
+    }
+
+    fn add_service(&mut self, name: &Name) -> Option<usize> {
+        let (groups, need) = selection::backends(self.model, self.groups, name, self.options.rto)?;
+        let line = self.model.objects.services[name].line;
+        let mut vertex = Vertex::new(
+            format!("Service {name}"),
+            line,
+            VertexKind::Service,
+            self.options.rto,
+        );
+        for group in &groups {
+            let edge = Edge::certain(self.target(*group), Relation::Selects, String::new());
+            vertex.edges.push(edge);
+        }
+        if let Some(need) = need.filter(|it| it.pods != self.graph.vertices[groups[0]].pods) {
+            vertex.pods.clone_from(&need.pods);
+            self.observe(need);
+        }
+        Some(self.add(vertex))
+    }
+
+    /// The groups that a vertex stands for.
+    pub(super) fn groups_of(&self, vertex: usize) -> Vec<usize> {
+        match &self.graph.vertices[vertex] {
+            it if it.kind == VertexKind::Service => it.edges.iter().map(|it| it.to).collect(),
+            _ => vec![vertex],
+        }
+    }
+
+    /// Gives a vertex these edges, and those that users declare, except those that they rule out.
+    pub(super) fn connect(
+        &mut self,
+        from: usize,
+        namespace: &str,
+        declared: &Declared,
+        found: Vec<Edge>,
+    ) {
+        let qualified = |text: &str| match text.contains('/') {
+            true => text.to_owned(),
+            false => format!("{namespace}/{text}"),
+        };
+        let mut edges = Vec::new();
+        for text in &declared.depends_on {
+            let Some(name) =
+                name_in(&qualified(text)).filter(|it| self.model.objects.services.contains_key(it))
+            else {
+                let Vertex { subject, line, .. } = &self.graph.vertices[from];
+                let mistake = format!(
+                    "`depends-on` names the Service {}, which the dump lacks",
+                    qualified(text)
+                );
+                let need = Need::invalid(subject.clone(), *line, mistake);
+                self.needs
+                    .extend(self.graph.vertices[from].is_judged.then_some(need));
+                continue;
+            };
+            let edge = |to| Edge::certain(to, Relation::Calls, "`depends-on`".to_owned());
+            edges.extend(self.service(&name).map(edge));
+        }
+        let excluded = Vec::from_iter(
+            declared
+                .independent_of
+                .iter()
+                .map(|it| Pattern::new(&qualified(it))),
+        );
+        for edge in edges.into_iter().chain(found) {
+            let subject = &self.graph.vertices[edge.to].subject;
+            let name = subject.rsplit(' ').next().and_then(name_in);
+            let is_excluded =
+                name.is_some_and(|name| excluded.iter().any(|it| it.matches("Service", &name)));
+            let is_own = self.groups_of(edge.to).contains(&from);
+            let known = &mut self.graph.vertices[from].edges;
+            let is_known = known
+                .iter()
+                .any(|it| it.to == edge.to && it.certainty >= edge.certainty);
+            if !(is_excluded || is_own || is_known) {
+                known.push(edge);
+            }
+        }
+    }
+
+    pub(super) fn finish(self) -> (Graph, Vec<Need>) {
+        let mut graph = self.graph;
+        graph.dependents = vec![Vec::new(); graph.vertices.len()];
+        for (from, vertex) in graph.vertices.iter().enumerate() {
+            for (at, edge) in vertex.edges.iter().enumerate() {
+                graph.dependents[edge.to].push((from, at));
+            }
+            graph
+                .by_subject
+                .entry(vertex.subject.clone())
+                .or_default()
+                .push(from);
+        }
+        (graph, self.needs)
+    }
+}
+
+/// From `NAMESPACE/NAME`.
+pub(super) fn name_in(text: &str) -> Option<Name> {
+    let (namespace, name) = text.split_once('/')?;
+    Some(Name {
+        namespace: namespace.to_owned(),
+        name: name.to_owned(),
+    })
+}

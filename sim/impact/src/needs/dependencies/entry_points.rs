@@ -1,0 +1,215 @@
+//! Where users reach the cluster: the hosts of Ingresses and HTTPRoutes, and Services of type LoadBalancer.
+
+use super::builder::Builder;
+use super::gateways;
+use super::graph::{Edge, Vertex, VertexKind};
+use crate::dependency::Relation;
+use crate::needs::NAMED;
+use crate::needs::outage::Need;
+use crate::needs::patterns::Ignored;
+use crate::notes::some_of;
+use quorate_kubernetes::software::Declared;
+use quorate_kubernetes::{Kind, Name, Route, RouteParent, RouteRule, ServiceType};
+use quorate_manifest::time::Span;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// One rule, with the object that has it.
+struct HostRule<'a> {
+    kind: Kind,
+    name: &'a Name,
+    route: &'a Route,
+    rule: &'a RouteRule,
+}
+
+type GatewayEdges<'a> = BTreeMap<&'a RouteParent, Vec<Edge>>;
+
+impl<'a> Builder<'_, 'a> {
+    pub(super) fn add_entry_points(&mut self, ignored: &Ignored) {
+        let objects = self.model.objects;
+        let parents = BTreeSet::from_iter(objects.routes.values().flat_map(|it| &it.parents));
+        let exposed = if parents.is_empty() {
+            BTreeMap::new()
+        } else {
+            self.exposed()
+        };
+        let gateways: GatewayEdges<'_> = parents
+            .into_iter()
+            .map(|it| (it, self.gateways(it, &exposed)))
+            .collect();
+        let missing = Vec::from_iter(
+            gateways
+                .iter()
+                .filter(|it| it.1.is_empty())
+                .map(|it| gateways::title(it.0)),
+        );
+        if !missing.is_empty() {
+            self.graph.notes.push(format!(
+                "The dump shows no pods for {}, so these gateways are assumed to survive. If one runs in the cluster, name its Service in the annotation `quorate.dev/depends-on` of the route.",
+                some_of(missing.iter().map(String::as_str), NAMED)
+            ));
+        }
+        let pulls = self.model.specs.iter().flat_map(|it| &it.pulls);
+        let registries = BTreeSet::from_iter(pulls.map(|it| it.host.clone()));
+        let mut broken = Vec::new();
+        for (host, rules) in self.rules_by_host() {
+            if registries.contains(&host) {
+                self.add_registry(&host, &rules, &gateways);
+            }
+            if !self.add_host(&host, &rules, &gateways, ignored) {
+                broken.push(host);
+            }
+        }
+        if !broken.is_empty() {
+            let names = some_of(broken.iter().map(String::as_str), NAMED);
+            self.graph.cautions.push(format!(
+                "These hosts have a backend that already has no ready pod: {names}."
+            ));
+        }
+        for host in registries {
+            let service = self
+                .resolver
+                .resolve(&host, "")
+                .and_then(|it| self.service(it));
+            self.graph
+                .registries
+                .extend(service.map(|it| (host, vec![it])));
+        }
+        self.add_load_balancers(&gateways, ignored);
+    }
+
+    /// A rule without a host gets those of its Gateways, or else the name of its object.
+    fn rules_by_host(&self) -> BTreeMap<String, Vec<HostRule<'a>>> {
+        let (objects, mut all) = (self.model.objects, BTreeMap::<_, Vec<_>>::new());
+        // A route whose parent is a Service configures a service mesh.
+        for ((kind, name), route) in objects.routes.iter().filter(|it| !it.1.parents.is_empty()) {
+            let listeners = route.parents.iter().filter_map(|parent| match parent {
+                RouteParent::Gateway(name) => objects.gateways.get(name),
+                RouteParent::Class(_) => None,
+            });
+            let mut inherited = BTreeSet::from_iter(listeners.flat_map(|it| it.hosts.clone()));
+            if inherited.is_empty() {
+                inherited.insert(format!("{} {name}", kind.name()));
+            }
+            for rule in &route.rules {
+                for host in rule
+                    .host
+                    .clone()
+                    .map_or(inherited.clone(), |it| [it].into())
+                {
+                    all.entry(host).or_default().push(HostRule {
+                        kind: *kind,
+                        name,
+                        route,
+                        rule,
+                    });
+                }
+            }
+        }
+        all
+    }
+
+    /// Returns whether each backend in the cluster has a ready pod.
+    fn add_host(
+        &mut self,
+        host: &str,
+        rules: &[HostRule<'_>],
+        gateways: &GatewayEdges<'_>,
+        ignored: &Ignored,
+    ) -> bool {
+        let (mut is_whole, mut from) = (true, None);
+        for HostRule {
+            kind,
+            name,
+            route,
+            rule,
+        } in rules
+        {
+            if ignored.matches(kind.name(), name) || ignored.matches("Service", &rule.service) {
+                continue;
+            }
+            let Some(backend) = self.service(&rule.service) else {
+                let service = self.model.objects.services.get(&rule.service);
+                is_whole &= service.is_some_and(|it| it.selector.is_none());
+                continue;
+            };
+            let Some(usual) = self.objective_of(backend) else {
+                continue;
+            };
+            let declared = self
+                .options
+                .requirements
+                .of(kind.name(), name)
+                .or(&Declared::of(&route.annotations));
+            let rto = declared.rto.unwrap_or(usual);
+            let from =
+                *from.get_or_insert_with(|| self.add_entry_point(host.to_owned(), route.line, rto));
+            // Each backend already has to meet its own objective.
+            let vertex = &mut self.graph.vertices[from];
+            vertex.rto = declared.rto.unwrap_or(vertex.rto.max(rto));
+            if let Some(mistake) = declared.mistakes.first() {
+                self.needs
+                    .push(Need::invalid(host.to_owned(), route.line, mistake.clone()));
+            }
+            let mut edges = vec![Edge::certain(
+                backend,
+                Relation::Routes,
+                format!("{} {name}", kind.name()),
+            )];
+            edges.extend(route.parents.iter().flat_map(|it| gateways[it].clone()));
+            self.connect(from, &name.namespace, &declared, edges);
+        }
+        is_whole
+    }
+
+    /// The recovery time objective of a Service's workloads, or `None` if all of them may be down.
+    fn objective_of(&self, service: usize) -> Option<Span> {
+        let groups = self
+            .groups_of(service)
+            .into_iter()
+            .filter(|it| !self.groups.all[*it].is_ignored);
+        groups.map(|it| self.graph.vertices[it].rto).max()
+    }
+
+    fn add_entry_point(&mut self, subject: String, line: usize, rto: Span) -> usize {
+        self.add(Vertex {
+            is_judged: true,
+            ..Vertex::new(subject, line, VertexKind::EntryPoint, rto)
+        })
+    }
+
+    /// The API of a registry is below `/v2`.
+    fn add_registry(&mut self, host: &str, rules: &[HostRule<'_>], gateways: &GatewayEdges<'_>) {
+        let matching = rules.iter().filter(|it| "/v2/".starts_with(&it.rule.path));
+        if let Some(best) = matching.max_by_key(|it| it.rule.path.len())
+            && let Some(backend) = self.service(&best.rule.service)
+        {
+            let proxies = best
+                .route
+                .parents
+                .iter()
+                .map(|it| &gateways[it])
+                .filter(|it| it.len() == 1);
+            let vertices = [backend].into_iter().chain(proxies.map(|it| it[0].to));
+            self.graph
+                .registries
+                .insert(host.to_owned(), vertices.collect());
+        }
+    }
+
+    /// The load balancer of a gateway is already part of its hosts.
+    fn add_load_balancers(&mut self, gateways: &GatewayEdges<'_>, ignored: &Ignored) {
+        let proxies = BTreeSet::from_iter(gateways.values().flatten().map(|it| it.to));
+        let services = self.model.objects.services.iter();
+        for (name, service) in services.filter(|it| {
+            it.1.kind == ServiceType::LoadBalancer && !ignored.matches("Service", it.0)
+        }) {
+            if let Some(backend) = self.service(name).filter(|it| !proxies.contains(it))
+                && let Some(rto) = self.objective_of(backend)
+            {
+                let from = self.add_entry_point(format!("LoadBalancer {name}"), service.line, rto);
+                let edge = Edge::certain(backend, Relation::Routes, String::new());
+                self.graph.vertices[from].edges.push(edge);
+            }
+        }
+    }
+}

@@ -1,0 +1,103 @@
+//! What the controllers and registries that a replacement pod waits for need themselves.
+
+use super::graph::{Graph, VertexKind};
+use crate::dependency::{Certainty, Relation};
+use crate::evaluator::{Registry, Support};
+use crate::model::Model;
+use quorate_placement::{Pod, TemplateId};
+use std::collections::BTreeSet;
+
+impl Graph {
+    /// What these pods need to serve. `calls_by_name` says that they cannot work without DNS, as when they call a cloud's API.
+    pub(crate) fn supports_of(
+        &self,
+        model: &Model<'_>,
+        pods: &[Pod],
+        calls_by_name: bool,
+    ) -> Vec<Support> {
+        let own = BTreeSet::from_iter(
+            pods.iter()
+                .map(|it| self.of_workload[model.pods[it.id].workload]),
+        );
+        let edges = own.iter().flat_map(|it| &self.vertices[*it].edges);
+        let needed =
+            edges.filter(|it| it.certainty == Certainty::Certain && it.relation != Relation::Dns);
+        let dns = own
+            .iter()
+            .filter(|_| calls_by_name)
+            .filter_map(|it| self.dns_of(*it));
+        let first = needed
+            .map(|it| (it.to, false))
+            .chain(dns.map(|it| (it, true)))
+            .collect();
+        self.closure(model, first, own)
+    }
+
+    /// The registries in the cluster. Each reaches its database and its storage by name.
+    pub(crate) fn registries(&self, model: &Model<'_>) -> Vec<Registry> {
+        let all = self.registries.iter().map(|(host, vertices)| {
+            let dns = self.vertices[vertices[0]]
+                .edges
+                .iter()
+                .filter_map(|it| self.dns_of(it.to));
+            let first = vertices
+                .iter()
+                .map(|it| (*it, false))
+                .chain(dns.map(|it| (it, true)));
+            let templates = model.specs.iter().enumerate().filter_map(|(id, spec)| {
+                let pulls = spec.pulls.iter().filter(|it| it.host == *host);
+                Some((TemplateId(id), pulls.map(|it| it.is_always).max()?))
+            });
+            Registry {
+                host: host.clone(),
+                supports: self.closure(model, first.collect(), BTreeSet::new()),
+                templates: templates.collect(),
+            }
+        });
+        all.collect()
+    }
+
+    fn dns_of(&self, vertex: usize) -> Option<usize> {
+        let mut edges = self.vertices[vertex].edges.iter();
+        edges
+            .find(|it| it.relation == Relation::Dns)
+            .map(|it| it.to)
+    }
+
+    /// The vertices that the `open` ones certainly need, with these. Each says whether it is cluster DNS.
+    fn closure(
+        &self,
+        model: &Model<'_>,
+        mut open: Vec<(usize, bool)>,
+        mut seen: BTreeSet<usize>,
+    ) -> Vec<Support> {
+        let mut supports = Vec::new();
+        while let Some((id, is_dns)) = open.pop() {
+            let vertex = &self.vertices[id];
+            if !seen.insert(id) {
+                continue;
+            }
+            if !vertex.pods.is_empty() {
+                supports.push(Support {
+                    title: if is_dns {
+                        "cluster DNS"
+                    } else {
+                        &vertex.subject
+                    }
+                    .to_owned(),
+                    pods: vertex.pods.iter().map(|it| model.scheduled(*it)).collect(),
+                    needed: vertex.needed,
+                });
+            }
+            let is_service = vertex.kind == VertexKind::Service;
+            if !is_service || vertex.edges.len() == 1 {
+                let edges = vertex.edges.iter();
+                let needed = edges.filter(|it| {
+                    it.certainty == Certainty::Certain && it.relation != Relation::Dns
+                });
+                open.extend(needed.map(|it| (it.to, is_dns && is_service)));
+            }
+        }
+        supports
+    }
+}

@@ -1,0 +1,320 @@
+mod recoveries;
+
+use crate::needs::fixture::*;
+use crate::{Answer, Assessment, Check, LossKind, LossOptions, LossVerdict, PageUse};
+use quorate_kubernetes::software::Requirements;
+use serde_json::{Value, json};
+
+fn calling(app: App, name: &str, value: &str) -> App {
+    app.pod(json!({"containers": [{"image": "app", "env": [{"name": name, "value": value}]}]}))
+}
+
+fn ingress(path: &str, host: &str, backends: &[(&str, &str)]) -> Value {
+    let paths = Vec::from_iter(
+        backends
+            .iter()
+            .map(|(path, name)| json!({"path": path, "backend": {"service": {"name": name}}})),
+    );
+    object(
+        "networking.k8s.io/v1/Ingress",
+        path,
+        json!({"ingressClassName": "nginx", "rules": [{"host": host, "http": {"paths": paths}}]}),
+    )
+}
+
+impl Dump {
+    /// An app behind a Service of the same name.
+    fn serve(self, app: App, nodes: &str) -> Self {
+        let text = |field| app.0["metadata"][field].as_str().unwrap().to_owned();
+        let (namespace, name) = (text("namespace"), text("name"));
+        self.run(app, nodes)
+            .service(&format!("{namespace}/{name}"), &format!("app={name}"))
+    }
+
+    fn balanced(self, app: App, nodes: &str) -> Self {
+        let mut dump = self.serve(app, nodes);
+        dump.0.last_mut().unwrap()["spec"]["type"] = "LoadBalancer".into();
+        dump
+    }
+
+    fn dns(self, app: App, nodes: &str) -> Self {
+        self.run(app, nodes)
+            .service("kube-system/kube-dns", "app=coredns")
+    }
+}
+
+fn coredns() -> App {
+    deployment("kube-system/coredns").pod(json!({"dnsPolicy": "Default"}))
+}
+
+fn web() -> App {
+    calling(
+        deployment("shop/web"),
+        "DATABASE_URL",
+        "postgres://me:hunter2@postgres.db/shop",
+    )
+}
+
+/// Its database recovers after 12 minutes from the loss of a1.
+fn shop(web: App) -> Dump {
+    Dump::new()
+        .nodes("a1 a2 b1", "aws", "")
+        .serve(stateful("db/postgres").disks(), "a1")
+        .serve(web, "a2 b1")
+        .and(ingress("shop/site", "shop.example.com", &[("/", "web")]))
+}
+
+fn nodes() -> LossOptions {
+    LossOptions {
+        survive: vec![LossKind::Node],
+        rto: quorate_manifest::time::Span::from_secs(420),
+        ..LossOptions::default()
+    }
+}
+
+fn ignoring(pattern: &str) -> LossOptions {
+    LossOptions {
+        ignored: vec![pattern.to_owned()],
+        ..nodes()
+    }
+}
+
+fn headline(found: &Assessment) -> String {
+    crate::summary(&Answer::new(found, "dump")).verdict
+}
+
+fn outages(found: &Assessment) -> Vec<String> {
+    let losses = found.losses.iter().filter(|it| it.required);
+    losses
+        .flat_map(|loss| {
+            loss.hosts
+                .iter()
+                .map(move |it| format!("{} {}: {}", loss.name, it.host, it.because))
+        })
+        .collect()
+}
+
+#[test]
+fn answer_begins_with_the_host_and_its_chain() {
+    for (web, is) in [
+        (web(), "is probably"),
+        (web().declare("depends-on", "db/postgres"), "is"),
+    ] {
+        let found = shop(web).assess_with(&nodes());
+        let time =
+            quorate_manifest::time::Span::from_secs(hit(&found, "node-a1", "postgres").seconds());
+        let expected = format!(
+            "shop.example.com {is} down for {time} if node a1 fails: web needs postgres, whose volume is on a1. The"
+        );
+        assert!(
+            headline(&found).starts_with(&expected),
+            "{}",
+            headline(&found)
+        );
+        // One outage is one finding, so a baseline that accepts the database keeps passing.
+        expect(&found, &["node-a1 StatefulSet db/postgres"]);
+        let findings = Check::default().findings(&found);
+        assert_eq!(
+            Vec::from_iter(findings.iter().map(|it| &it.subject)),
+            ["StatefulSet db/postgres"]
+        );
+        let answer = Answer::new(&found, "dump");
+        let html = quorate_pages::html_with_opening(
+            &crate::page(&answer, "1", PageUse::Web),
+            &crate::opening(&answer),
+        );
+        assert!(
+            html.contains("class=\"chain\"")
+                && html.contains("variable DATABASE_URL") == (is != "is")
+                && !html.contains("hunter2")
+        );
+    }
+}
+
+#[test]
+fn inferred_call_warns_and_declared_one_decides() {
+    let found = shop(web()).assess_with(&ignoring("db"));
+    assert_eq!(found.verdict, LossVerdict::Holds);
+    assert_eq!(
+        outages(&found),
+        ["node-a1 shop.example.com: web needs postgres, whose volume is on a1"]
+    );
+
+    let found = shop(web().declare("depends-on", "db/postgres")).assess_with(&ignoring("db"));
+    expect(&found, &["node-a1 Deployment shop/web"]);
+}
+
+#[test]
+fn edges_are_removed_by_annotation_or_file_and_telemetry_has_no_effect() {
+    let file = LossOptions {
+        requirements: Requirements::read(
+            "workloads: [{match: shop/web, independent-of: [redis, db/*]}]",
+        )
+        .unwrap(),
+        ..nodes()
+    };
+    let traces = calling(
+        deployment("shop/web"),
+        "OTEL_EXPORTER_OTLP_ENDPOINT",
+        "http://postgres.db",
+    );
+    for (web, options) in [
+        (web().declare("independent-of", "db/postgres"), nodes()),
+        (web(), file),
+        (traces, nodes()),
+    ] {
+        assert_eq!(outages(&shop(web).assess_with(&options)), [""; 0]);
+    }
+}
+
+#[test]
+fn declared_dependency_on_a_missing_service_is_unknown() {
+    let found = shop(web().declare("depends-on", "postgres")).assess_with(&ignoring("db"));
+    assert_eq!(found.verdict, LossVerdict::NotJudged);
+    assert!(
+        hit(&found, "node-b1", "web")
+            .cause
+            .contains("shop/postgres, which the dump lacks")
+    );
+}
+
+#[test]
+fn host_of_an_ignored_or_patient_workload_does_not_fail() {
+    let site = |app| {
+        small()
+            .serve(app, "a1")
+            .and(ingress("shop/site", "shop.example.com", &[("/", "web")]))
+    };
+    expect(
+        &site(stateful("shop/web")).assess_with(&ignoring("shop/web")),
+        &[],
+    );
+    let strict = LossOptions {
+        rto: quorate_manifest::time::Span::from_secs(60),
+        ..nodes()
+    };
+    expect(
+        &site(deployment("shop/web").declare("rto", "1h")).assess_with(&strict),
+        &[],
+    );
+}
+
+#[test]
+fn host_needs_its_gateway_and_is_partly_down_without_one_backend() {
+    let dump = small()
+        .balanced(deployment("ingress-nginx/controller"), "a1")
+        .balanced(deployment("mail/nginx"), "c1")
+        .serve(deployment("shop/web"), "a2 b1")
+        .serve(deployment("shop/api"), "b1")
+        .and(ingress(
+            "shop/site",
+            "shop.example.com",
+            &[("/", "web"), ("/api", "api")],
+        ));
+    let found = dump.assess_with(&nodes());
+    let mut all = outages(&found);
+    all.sort();
+    let expected = [
+        "node-a1 shop.example.com: its gateway controller loses its only pod",
+        "node-b1 shop.example.com: api loses its only pod",
+        "node-c1 LoadBalancer mail/nginx: nginx loses its only pod",
+    ];
+    assert_eq!(all, expected);
+    let partial = found
+        .losses
+        .iter()
+        .filter(|it| it.required && it.hosts.iter().any(|it| it.is_partial));
+    assert_eq!(Vec::from_iter(partial.map(|it| &it.name)), ["node-b1"]);
+}
+
+#[test]
+fn http_route_has_the_hosts_and_the_pods_of_its_gateway() {
+    let api = "gateway.networking.k8s.io/v1";
+    let route = json!({"parentRefs": [{"namespace": "edge", "name": "public"}], "rules": [{"backendRefs": [{"name": "web"}]}]});
+    let dump = small()
+        .run(
+            deployment("edge/proxy").labels("gateway.networking.k8s.io/gateway-name=public"),
+            "c1",
+        )
+        .serve(deployment("shop/web"), "a1 b1")
+        .and(object(
+            &format!("{api}/Gateway"),
+            "edge/public",
+            json!({"listeners": [{"hostname": "example.com"}]}),
+        ))
+        .and(object(&format!("{api}/HTTPRoute"), "shop/site", route));
+    assert_eq!(
+        outages(&dump.assess_with(&nodes())),
+        ["node-c1 example.com: its gateway proxy loses its only pod"]
+    );
+}
+
+#[test]
+fn service_needs_only_one_of_its_workloads() {
+    let canary = deployment("shop/canary").labels("app=web");
+    let dump = small()
+        .serve(deployment("shop/web"), "a1")
+        .run(canary, "b1");
+    let dump = dump.and(ingress("shop/site", "shop.example.com", &[("/", "web")]));
+    assert_eq!(outages(&dump.assess_with(&nodes())), [""; 0]);
+}
+
+#[test]
+fn client_hangs_while_its_file_server_is_down() {
+    let dump = |nodes| {
+        small()
+            .serve(stateful("nfs/server").declare("needs", "1"), nodes)
+            .volume(
+                "shop/uploads",
+                json!({"nfs": {"server": "server.nfs.svc.cluster.local"}}),
+            )
+            .run(deployment("shop/web").pod(mount("uploads")), "a1 b1")
+    };
+    expect(
+        &dump("c1").assess_with(&ignoring("nfs")),
+        &["node-c1 Deployment shop/web"],
+    );
+    expect(&dump("b1 c1").assess_with(&ignoring("nfs")), &[]);
+}
+
+#[test]
+fn cluster_dns_on_one_node_gets_a_warning_and_a_patch() {
+    let fixes = |nodes| {
+        let dump = small()
+            .dns(coredns(), nodes)
+            .serve(
+                deployment("db/postgres").declare("data", "disposable"),
+                "a2 b1",
+            )
+            .run(web(), "a2 b1");
+        let found = dump.assess();
+        assert_eq!(found.verdict, LossVerdict::Holds);
+        let fixes = crate::fixes(&read(&dump.0), &LossOptions::default(), &found);
+        let summary = crate::summary(&Answer::checked(&found, "dump", &fixes, Check::default()));
+        (fixes, format!("{summary:?}"))
+    };
+    let (found, text) = fixes("a1 a1");
+    assert!(text.contains("That takes down shop/web."), "{text}");
+    let file = "apiVersion: apps/v1\nkind: Deployment\nmetadata:\n  name: coredns\n  namespace: kube-system\nspec:\n";
+    assert!(found[0].patches[0].yaml.starts_with(file), "{found:?}");
+    assert_eq!(fixes("a1 b1").0, []);
+}
+
+#[test]
+fn findings_are_ordered_by_what_they_take_down() {
+    let dump = shop(web()).run(
+        stateful("a/exporter").pod(json!({"nodeSelector": {"kubernetes.io/hostname": "b1"}})),
+        "b1",
+    );
+    let found = dump.assess_with(&nodes());
+    let subjects = Vec::from_iter(
+        Answer::new(&found, "dump")
+            .workloads
+            .iter()
+            .map(|it| it.subject),
+    );
+    assert_eq!(
+        subjects,
+        ["StatefulSet db/postgres", "StatefulSet a/exporter"]
+    );
+}

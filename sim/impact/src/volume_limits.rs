@@ -1,0 +1,59 @@
+//! The most volumes that a node can attach. For the scheduler's model they are a resource for each CSI driver.
+
+use quorate_kubernetes::{Name, Objects, PodSpec};
+use quorate_placement::{Node, PodTemplate};
+use std::collections::BTreeSet;
+
+/// More than any node attaches, and small enough for sums over all nodes.
+const UNLIMITED: u64 = 1 << 20;
+
+pub(crate) struct VolumeLimits<'a> {
+    objects: &'a Objects,
+    /// The drivers that have a limit on any node.
+    drivers: BTreeSet<&'a String>,
+}
+
+fn resource(driver: &str) -> String {
+    format!("room for another volume of {driver}")
+}
+
+impl<'a> VolumeLimits<'a> {
+    pub(crate) fn of(objects: &'a Objects) -> Self {
+        let drivers = objects.volume_limits.values().flat_map(|it| it.keys());
+        Self {
+            objects,
+            drivers: drivers.collect(),
+        }
+    }
+
+    /// A node with the limits of the node that has this name.
+    pub(crate) fn node(&self, mut node: Node, like: &str) -> Node {
+        let own = self.objects.volume_limits.get(like);
+        for driver in &self.drivers {
+            let limit = own
+                .and_then(|it| it.get(*driver))
+                .map_or(UNLIMITED, |it| UNLIMITED.min(*it));
+            node.allocatable.0.insert(resource(driver), limit);
+        }
+        node
+    }
+
+    /// The template of a pod with its volumes. One that pods share counts once for each node, and is left out.
+    pub(crate) fn template(&self, spec: &PodSpec) -> PodTemplate {
+        let mut template = spec.template.clone();
+        for claim in &spec.claims {
+            let claim = Name {
+                namespace: spec.template.namespace.clone(),
+                name: claim.clone(),
+            };
+            let volume = self.objects.volume_of(&claim).filter(|it| !it.is_shared);
+            if let Some(driver) = volume
+                .and_then(|it| it.driver.as_ref())
+                .filter(|it| self.drivers.contains(it))
+            {
+                *template.requests.0.entry(resource(driver)).or_default() += 1;
+            }
+        }
+        template
+    }
+}
