@@ -15,6 +15,7 @@ mod vendors;
 
 pub use collector::Collector;
 pub use vendors::is_tied_label;
+pub(crate) use vendors::unknown_vendor;
 
 use crate::kind::Kind;
 use serde::Serialize;

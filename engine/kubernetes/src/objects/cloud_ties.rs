@@ -1,9 +1,10 @@
 //! Searches objects for ties to their cloud while they are read.
 
 use super::Objects;
-use crate::ties::{Collector, Ties};
+use crate::ties::{Collector, Ties, unknown_vendor};
 use crate::unknown::UnknownReason;
 use quorate_manifest::text::plain;
+use std::collections::BTreeSet;
 
 impl Objects {
     /// No objects yet. Those that are read from now on are searched for [`Self::ties`].
@@ -30,6 +31,18 @@ impl Objects {
             };
         };
         let mut ties = collector.ties(&self.kinds);
+        let ids = self
+            .nodes
+            .values()
+            .filter_map(|it| it.provider_id.as_deref());
+        let vendors: BTreeSet<&str> = ids.filter_map(unknown_vendor).collect();
+        for vendor in vendors.into_iter().rev() {
+            let what = format!(
+                "the registries, services and annotations of {} (Quorate does not know this vendor's names)",
+                plain(vendor)
+            );
+            ties.not_checked.insert(0, what);
+        }
         for unknown in self.unknown.values() {
             let cause = match unknown.reason {
                 UnknownReason::DeniedList => "not listed",

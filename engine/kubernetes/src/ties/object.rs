@@ -49,7 +49,7 @@ pub(super) fn scan(kind: &str, object: &Value) -> Option<(String, Found)> {
         .unwrap_or_default();
     let is_of_node = owner_kind == "Node";
     if CLUSTER_OBJECTS.contains(&shown.as_str())
-        || (is_of_node && matches!(namespace, "" | "kube-system"))
+        || (is_of_node && (namespace.is_empty() || is_in(vendors::PLATFORM_NAMESPACES, namespace)))
     {
         return None;
     }

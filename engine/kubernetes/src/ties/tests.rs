@@ -68,7 +68,7 @@ fn summary_is_short_and_full_text_has_every_action() {
     let all = ties_of(&planted().0.concat());
     let (summary, full) = (all.text(false), all.text(true));
     assert!(
-        summary.starts_with("49 ties to the old cloud.\n"),
+        summary.starts_with("54 ties to the old cloud.\n"),
         "{summary}"
     );
     assert_eq!(summary.lines().count(), 13, "{summary}");
@@ -148,6 +148,19 @@ fn what_the_input_lacks_is_not_checked() {
         assert!(text.contains(part), "{part}: {text}");
     }
     assert!(dump_command().ends_with(",ingresses,ingressclasses -A -o json"));
+}
+
+#[test]
+fn vendor_whose_names_are_unknown_is_named() {
+    let text = |id: &str| {
+        let node = "apiVersion: v1\nkind: Node\nmetadata: {name: a}\nspec:\n  providerID: ";
+        ties_of(&format!("{node}{id}")).text(false)
+    };
+    let remark = "annotations of linode (Quorate does not know this vendor's names)";
+    assert!(text("linode://1").contains(remark));
+    for known in ["aws:///eu-west-1a/i-1", "ocid1.instance.oc1", "k3s://a"] {
+        assert!(!text(known).contains("does not know"), "{known}");
+    }
 }
 
 #[test]

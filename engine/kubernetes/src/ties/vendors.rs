@@ -6,7 +6,11 @@ use crate::glob::glob;
 /// The domains of vendors' labels, annotations, API groups and drivers. Their subdomains count, too.
 const DOMAINS: &str = "amazonaws.com aws.com k8s.aws eksctl.io karpenter.sh \
     cloud.google.com gke.io googleapis.com azure.com azure.io aadpodidentity.k8s.io \
-    hetzner.cloud digitalocean.com openstack.org metallb.io";
+    hetzner.cloud digitalocean.com openstack.org oraclecloud.com metallb.io";
+
+/// How the provider IDs of nodes begin at these vendors, and in clusters without a cloud controller.
+const PROVIDER_IDS: &str =
+    "aws azure digitalocean gce hcloud hrobot oci openstack k3s kind quorate rke2";
 
 /// Node labels outside of these domains whose values differ in another cloud.
 const NODE_LABELS: &str = "topology.kubernetes.io/zone topology.kubernetes.io/region \
@@ -34,6 +38,8 @@ pub(super) const SETTINGS: &[(Advice, &str)] = &[
          service.beta.kubernetes.io/do-loadbalancer-* kubernetes.digitalocean.com/load-balancer-id \
          service.beta.kubernetes.io/openstack-* loadbalancer.openstack.org/* load-balancer.hetzner.cloud/* \
          networking.gke.io/*load-balanc* cloud.google.com/load-balancer-type cloud.google.com/l4-rbs \
+         service.beta.kubernetes.io/oci-load-balancer-* oci-network-load-balancer.oraclecloud.com/* \
+         oci.oraclecloud.com/load-balancer-type oci.oraclecloud.com/oci-network-security-groups \
          cloud.google.com/network-tier metallb.universe.tf/* metallb.io/* kube-vip.io/*",
     ),
 ];
@@ -44,24 +50,29 @@ pub(super) const HOSTS: &[(Advice, &str)] = &[
         found::IDENTITY,
         "169.254.169.254 169.254.170.23 metadata.google.internal *.gserviceaccount.com",
     ),
-    (found::PRIVATE, "*.internal *.internal.cloudapp.net"),
+    (
+        found::PRIVATE,
+        "*.internal *.internal.cloudapp.net *.oraclevcn.com",
+    ),
     (
         found::SERVICE,
         "*.*.amazonaws.com s3*.amazonaws.com *.amazonaws.com.cn *.on.aws *.cloudfront.net \
          *.googleapis.com *.run.app *.cloudfunctions.net *.firebaseio.com *.sql.goog \
          *.*.windows.net *.*.azure.com *.*.azure.net *.azurewebsites.net *.azconfig.io \
-         *.ondigitalocean.com *.digitaloceanspaces.com *.your-objectstorage.com *.your-storagebox.de",
+         *.ondigitalocean.com *.digitaloceanspaces.com *.your-objectstorage.com *.your-storagebox.de \
+         *.*.oraclecloud.com",
     ),
 ];
 
 /// Names that match [`HOSTS`], but are identifiers or work from anywhere.
 pub(super) const OTHER_HOSTS: &str = "type.googleapis.com fonts.googleapis.com ajax.googleapis.com \
     maps.googleapis.com www.googleapis.com oauth2.googleapis.com openidconnect.googleapis.com \
-    *.csi.azure.com *.kubernetes.azure.com *.docker.internal org.* com.* io.* jdk.*";
+    *.csi.azure.com *.kubernetes.azure.com *.csi.oraclecloud.com *.docker.internal org.* com.* io.* jdk.*";
 
 /// The hosts of vendors' registries.
 pub(super) const REGISTRIES: &str = "*.dkr.ecr*.amazonaws.com *.dkr.ecr*.amazonaws.com.cn *.dkr-ecr.*.on.aws \
-    gcr.io *.gcr.io *-docker.pkg.dev *.azurecr.io *.azurecr.cn *.azurecr.us registry.digitalocean.com";
+    gcr.io *.gcr.io *-docker.pkg.dev *.azurecr.io *.azurecr.cn *.azurecr.us registry.digitalocean.com \
+    *.ocir.io ocir.*.oraclecloud.com";
 
 /// Images in these registries that anyone can pull.
 pub(super) const PUBLIC_IMAGES: &str = "k8s.gcr.io/* mirror.gcr.io/* gcr.io/distroless/* \
@@ -72,12 +83,14 @@ pub(super) const PUBLIC_IMAGES: &str = "k8s.gcr.io/* mirror.gcr.io/* gcr.io/dist
 pub(super) const DATABASE_PROXIES: &str =
     "*/cloud-sql-proxy* */cloudsql-docker/gce-proxy* */alloydb-auth-proxy*";
 
-pub(super) const PLATFORM_NAMESPACES: &str = "kube-system gke-managed-* gmp-system gke-gmp-system";
+pub(super) const PLATFORM_NAMESPACES: &str =
+    "kube-system gke-managed-* gmp-system gke-gmp-system openshift-*";
 
 /// In these namespaces, such an image marks a workload as part of the platform.
 pub(super) const PLATFORM_IMAGES: &str = "602401143452.dkr.ecr.* *.amazonaws.com/eks/* */amazon-k8s-cni* \
     public.ecr.aws/eks/* gke.gcr.io/* */gke-release/* mcr.microsoft.com/oss/* mcr.microsoft.com/aks/* \
-    *hetznercloud/* *digitalocean/* */provider-os/* *cloud-controller-manager*";
+    *hetznercloud/* *digitalocean/* */provider-os/* *cloud-controller-manager* */oke-public-* \
+    quay.io/openshift-release-dev/*";
 
 pub(super) const INGRESS_CLASSES: &str = "alb gce gce-* gke-l7-* azure/application-gateway \
     azure-application-gateway azure-alb-* webapprouting.kubernetes.azure.com openstack amazon-vpc-lattice";
@@ -122,6 +135,12 @@ pub(super) fn is_vendor_name(name: &str) -> bool {
     let domain = name.split('/').next().unwrap_or_default();
     let mut prefixes = DOMAINS.split(' ').filter_map(|it| domain.strip_suffix(it));
     prefixes.any(|prefix| prefix.is_empty() || prefix.ends_with('.'))
+}
+
+/// The vendor in the provider ID of a node, if none of these lists has its names.
+pub(crate) fn unknown_vendor(provider_id: &str) -> Option<&str> {
+    let (scheme, _) = provider_id.split_once("://")?;
+    (!is_in(PROVIDER_IDS, scheme)).then_some(scheme)
 }
 
 /// Whether a node selector or a node affinity for this label ties a pod to the old nodes.
