@@ -167,6 +167,9 @@ fn exit_code(
             "{} whose volumes no step moves",
             count_text(uncovered, "workload")
         ),
+        _ if args.fail_on_unknown && plan.is_some_and(|it| !it.placeholders.is_empty()) => {
+            "placeholders among the commands of the data sets".to_owned()
+        }
         _ if worst == Some(LossVerdict::NotJudged) => "a dump with an unknown verdict".to_owned(),
         _ => return Exit::Fine,
     };

@@ -65,7 +65,8 @@ impl Folder {
         for (name, content) in [
             ("good.yaml", DESIGN.to_owned()),
             ("poor.yaml", DESIGN.replace("90%", "99.99%")),
-            ("move.yaml", shifting + MIGRATION),
+            ("move.yaml", shifting.clone() + MIGRATION),
+            ("todo.yaml", shifting + &MIGRATION.replace("./d", "todo")),
             ("eks.json", dump("a", "m6i.large")),
             ("odd.json", dump("b", "z9.huge").replace("450G", "0")),
         ] {
@@ -157,12 +158,45 @@ fn exit_plan_has_the_copy_the_rehearsal_and_its_gaps() {
         json!(["shop/files", "blog/cache", "shop/cache"])
     );
     assert_eq!(plan["unmatched"], json!(["cache"]));
+    assert!(
+        folder
+            .read("page")
+            .contains("and does not run your commands.")
+    );
+    let actions = each(&plan["steps"], "action").to_string();
+    let order = [
+        "Resolve",
+        "Create",
+        "Point DNS",
+        "Copy orders",
+        "Deploy",
+        "Promote",
+        "delete it",
+    ];
+    assert!(
+        order.map(|it| actions.find(it).unwrap()).is_sorted(),
+        "{actions}"
+    );
     let page = folder.read("page");
     for part in ["way back", "amazonaws", "Results by injected failure"] {
         assert!(page.contains(part), "{part}: {page}");
     }
     let schema = jsonschema::validator_for(&quorate_planning::document::schema()).unwrap();
     assert!(schema.is_valid(&json));
+}
+
+#[test]
+fn exit_plan_with_a_placeholder_says_so_first() {
+    let folder = Folder::new();
+    let (out, json) = folder.report("--move eks.json todo.yaml --md page", 0);
+    assert_screen(
+        &out,
+        "The move is not ready, because commands of orders are placeholders.",
+    );
+    assert_eq!(json["exit_plan"]["placeholders"], json!(["orders"]));
+    assert!(!folder.read("page").contains("no lost write"));
+    folder.report("--move good.yaml move.yaml --fail-on-unknown", 0);
+    folder.report("--move good.yaml todo.yaml --fail-on-unknown", 3);
 }
 
 #[test]

@@ -1,15 +1,17 @@
 //! The exit plan for a move to a new cluster: what to copy, what it costs, and what was rehearsed.
 
+mod commands;
 mod estimate;
 mod inventory;
 mod sections;
+mod steps;
 mod summary;
 
 pub use estimate::{MoveEstimate, MoveOptions};
 pub use inventory::{CopiedVolume, Inventory, MovedWorkload};
 
 use crate::compare::Comparison;
-use quorate_chaos::rehearsal::{MigrationStep, Rehearsal, rehearse, steps};
+use quorate_chaos::rehearsal::{MigrationStep, Rehearsal, rehearse};
 use quorate_kubernetes::ties::Ties;
 use quorate_manifest::manifest::Manifest;
 use schemars::JsonSchema;
@@ -37,6 +39,11 @@ pub struct ExitPlan {
     pub not_rehearsed: Vec<MovedWorkload>,
     /// The workload names in data sets that match no workload of the old cluster, or several.
     pub unmatched: Vec<String>,
+    /// The data sets with a command that is a placeholder, such as `todo`.
+    pub placeholders: Vec<String>,
+    /// Whether the move has data sets, whose commands no rehearsal runs.
+    #[serde(skip)]
+    has_commands: bool,
 }
 
 impl ExitPlan {
@@ -57,15 +64,24 @@ impl ExitPlan {
             .into_iter()
             .partition(|it| covered.contains(it));
         not_rehearsed.sort_by_key(|it| !it.has_volumes);
+        let steps = rehearsal
+            .as_ref()
+            .map(|it| steps::all(new, it, old.ties.as_ref()));
+        let sets = new.spec.migration.iter().flat_map(|it| &it.data_sets);
+        let unfinished = sets
+            .clone()
+            .filter(|it| commands::have_placeholder(&it.commands));
         Self {
             estimate,
             volumes: old.volumes,
             ties: old.ties,
-            steps: steps(new),
+            steps: steps.unwrap_or_default(),
             rehearsal,
             rehearsed,
             not_rehearsed,
             unmatched,
+            placeholders: unfinished.map(|it| it.name.clone()).collect(),
+            has_commands: sets.count() > 0,
         }
     }
 

@@ -21,7 +21,8 @@ const TOPICS: [&str; 5] = [
 ];
 
 const ABOUT_DUMPS: &str = "The cost of an existing cluster includes only its machines. Its yearly \
-                           downtime and the loss of its provider are not evaluated.";
+                           downtime and the loss of its provider are not evaluated, so a design's \
+                           recovery time can be for a larger failure.";
 
 /// A design or an existing cluster.
 #[derive(Debug, Clone, Copy)]

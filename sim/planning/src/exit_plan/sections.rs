@@ -128,13 +128,18 @@ impl ExitPlan {
     }
 
     fn rehearsal_section(&self) -> PageSection {
-        let (lead, blocks, tone) = match &self.rehearsal {
-            None => (
+        let (lead, blocks, tone) = match (&self.rehearsal, self.placeholder_text()) {
+            (None, _) => (
                 "The move was not rehearsed.".to_owned(),
                 Vec::new(),
                 Tone::Unknown,
             ),
-            Some(it) => (
+            (Some(it), Some(placeholders)) if it.passed() => (
+                format!("The rehearsal shows nothing about your data, because {placeholders}."),
+                record(it),
+                Tone::Unknown,
+            ),
+            (Some(it), _) => (
                 it.verdict(),
                 record(it),
                 if it.passed() { Tone::Good } else { Tone::Bad },

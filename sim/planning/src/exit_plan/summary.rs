@@ -35,16 +35,32 @@ impl ExitPlan {
     }
 
     pub(super) fn verdict(&self, new: &PlanningReport) -> String {
-        let result = match self.uncovered().count() {
+        let uncovered = self.uncovered().count();
+        let limits = [
+            (uncovered > 0).then(|| {
+                format!(
+                    "leaves out {} with volumes",
+                    count_text(uncovered, "workload")
+                )
+            }),
+            self.has_commands
+                .then(|| "does not run your commands".to_owned()),
+        ];
+        let limits = Vec::from_iter(limits.into_iter().flatten()).join(" and ");
+        let result = match self.placeholder_text() {
             _ if self.rehearsal.is_none() => "was not rehearsed".to_owned(),
             _ if !self.passed() => "fails its simulated rehearsal".to_owned(),
-            0 => "passes its simulated rehearsal".to_owned(),
-            count => format!(
-                "passes its simulated rehearsal, which leaves out {} with volumes",
-                count_text(count, "workload")
-            ),
+            Some(placeholders) => format!("is not ready, because {placeholders}"),
+            None if limits.is_empty() => "passes its simulated rehearsal".to_owned(),
+            None => format!("passes its simulated rehearsal, which {limits}"),
         };
         format!("The move {result}. The new design {}.", new.verdict())
+    }
+
+    /// Names the data sets whose commands are placeholders, as a clause.
+    pub(super) fn placeholder_text(&self) -> Option<String> {
+        let names = some_of(&self.placeholders);
+        (!self.placeholders.is_empty()).then(|| format!("commands of {names} are placeholders"))
     }
 
     pub(super) fn ties_text(&self) -> String {
@@ -71,6 +87,12 @@ impl ExitPlan {
             None => texts.push(NO_MOVE.to_owned()),
             Some(it) if !it.passed() => texts.push(it.verdict()),
             Some(_) => {}
+        }
+        if !self.placeholders.is_empty() {
+            texts.push(
+                "Write the commands in `spec.migration.dataSets`, and try them with a copy of your data."
+                    .to_owned(),
+            );
         }
         if !self.unmatched.is_empty() {
             texts.push(format!(

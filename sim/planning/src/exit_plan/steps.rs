@@ -1,0 +1,55 @@
+//! All steps of a move: those that Quorate performs, and your own before and after them.
+
+use quorate_chaos::rehearsal::{MigrationStep, Rehearsal, steps};
+use quorate_kubernetes::ties::Ties;
+use quorate_manifest::manifest::Manifest;
+use quorate_manifest::text::count_text;
+
+fn step(action: &str, way_back: &str) -> MigrationStep {
+    MigrationStep {
+        action: action.to_owned(),
+        way_back: way_back.to_owned(),
+    }
+}
+
+/// Returns the steps in order, for a manifest that describes a move.
+pub(super) fn all(
+    new: &Manifest,
+    rehearsal: &Rehearsal,
+    ties: Option<&Ties>,
+) -> Vec<MigrationStep> {
+    let mut all = Vec::new();
+    if let Some(count @ 1..) = ties.map(|it| it.ties.len()) {
+        all.push(step(
+            &format!("Resolve the {} to the old cloud.", count_text(count, "tie")),
+            "Revert your changes.",
+        ));
+    }
+    all.push(step(
+        "Create the new cluster with `quorate apply`.",
+        "Run `quorate destroy`.",
+    ));
+    // If traffic is shifted, the first step of the procedure moves DNS, which does not need the workloads yet.
+    let mut procedure = steps(new).into_iter();
+    let dns_steps = usize::from(!rehearsal.listeners.is_empty());
+    all.extend(procedure.by_ref().take(dns_steps));
+    for set in new.spec.migration.iter().flat_map(|it| &it.data_sets) {
+        all.push(step(
+            &format!(
+                "Copy {} to the new cluster, and start its replication.",
+                set.name
+            ),
+            "Stop the replication, and delete the copy.",
+        ));
+    }
+    all.push(step(
+        "Deploy the workloads in the new cluster. Suspend those that must not run twice.",
+        "Delete them there.",
+    ));
+    all.extend(procedure);
+    all.push(step(
+        "Test a restore of the new cluster's backups. Then remove the old cluster from the manifest, and delete it.",
+        "There is none.",
+    ));
+    all
+}
