@@ -49,7 +49,7 @@ pub(crate) enum StarterSize {
     ArgGroup::new("existing")
         .args(["from", "kubeconfig", "context"])
         .multiple(true)
-        .conflicts_with_all(["workers", "hosts"])
+        .conflicts_with("workers")
 ))]
 pub(crate) struct InitArgs {
     /// The file to write, which must not exist yet; `-` writes to stdout

@@ -5,9 +5,10 @@ use super::places::StarterPlace;
 use super::quotas::{self, MachineGroup};
 use crate::args::StarterSize;
 use crate::exit::Exit;
-use quorate_manifest::manifest::{ProviderKind, Role};
+use quorate_manifest::manifest::{ProviderKind, Resources, Role};
 use quorate_manifest::quorum::quorum;
 use quorate_manifest::units::Money;
+use quorate_model::catalog;
 use quorate_pages::terminal::wrapped;
 use std::path::PathBuf;
 
@@ -48,6 +49,12 @@ pub(super) struct SizedParts {
     pub(super) worker_pools: Option<String>,
     /// The number of volume replicas, and the failure domain across which they are spread.
     pub(super) storage: Option<(usize, &'static str)>,
+    /// The entries of `workloads` for the replicated databases.
+    pub(super) databases: String,
+    /// The least that each existing host needs, once that is known.
+    pub(super) host_capacity: Option<Resources>,
+    /// Whether the old cluster has several zones, so that it may survive the loss of one.
+    pub(super) had_zones: bool,
     /// Whether worker nodes have another CPU architecture than the control plane nodes.
     pub(super) has_arm: bool,
 }
@@ -190,9 +197,21 @@ impl StarterCluster {
             Some("provider")
         } else if each(|a, b| a == b) {
             Some("region")
+        } else if self.sized.as_ref().is_some_and(|it| it.had_zones) && self.can_lose_zone() {
+            Some("zone")
         } else {
             Some("node")
         }
+    }
+
+    /// Whether it is in one region, over whose zones each pool is distributed, and etcd keeps its quorum without one.
+    fn can_lose_zone(&self) -> bool {
+        let ([place], []) = (self.places.as_slice(), self.hosts.as_slice()) else {
+            return false;
+        };
+        let zones = catalog::region(place.kind, &place.region).map_or(0, |it| it.zones.len());
+        let most_lost = self.control_planes.div_ceil(zones.max(1) as u32);
+        self.control_planes - most_lost >= quorum(self.control_planes)
     }
 
     fn works_without(&self, is_lost: &dyn Fn(&StarterPlace) -> bool) -> bool {

@@ -33,7 +33,7 @@ pub(super) enum StarterError {
     UnusedNames,
     #[error("leave out `--host-price`: it applies only to existing hosts and libvirt machines")]
     UnusedPrice,
-    #[error("choose only cloud providers: sizing needs a price list of machine types")]
+    #[error("choose cloud providers or existing hosts: sizing has no price list for libvirt")]
     SizedWithoutPrices,
 }
 
@@ -111,7 +111,7 @@ fn unused_flag(args: &InitArgs, providers: &[ProviderKind]) -> Option<StarterErr
     let has_names = args.zone.is_some() || args.dns_provider.is_some();
     let all = [
         (
-            args.is_sized() && providers.iter().any(|it| usual_at(*it).is_none()),
+            args.is_sized() && !no_libvirt,
             StarterError::SizedWithoutPrices,
         ),
         (

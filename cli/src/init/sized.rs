@@ -1,9 +1,11 @@
 //! `quorate init --from`: gives a starter cluster the workloads of an existing one, and worker pools for them.
 
+mod headline;
 mod pools;
 mod summary;
 #[cfg(test)]
 mod tests;
+mod workloads;
 
 use super::design::{SizedParts, StarterCluster, StarterFiles};
 use crate::args::{InitArgs, StarterSize};
@@ -13,18 +15,14 @@ use quorate_impact::PortableWorkloads;
 use quorate_kubernetes::{ObjectFile, Objects, import, ties};
 use quorate_manifest::diagnostic::{Finding, Severity};
 use quorate_manifest::manifest::{self, Domain, Manifest};
-use quorate_manifest::yaml::document_text;
 use quorate_model::topology::MeshFull;
 use quorate_planning::data::PlanningData;
 use quorate_planning::design::Design;
-use quorate_planning::sizing::{SizingVerdict, worker_pools};
+use quorate_planning::sizing::{SizingVerdict, add_rules, worker_pools};
 use std::sync::Arc;
 
 /// The largest cluster that Kubernetes supports has this many pods.
 const MOST_PODS: u64 = 150_000;
-
-const HEADER: &str = "# A model of the workloads, for `quorate check`, `quorate chaos` and `quorate report`.\n\
-    # Do not apply this file: it lacks commands, environment variables and configuration.\n";
 
 /// Why no cluster was sized.
 #[derive(Debug, thiserror::Error)]
@@ -98,41 +96,24 @@ fn sized(
 ) -> Result<StarterFiles, SizingError> {
     let portable = PortableWorkloads::of(objects, args.max_replicas)?;
     cluster.size = args.size.unwrap_or(control_plane_size(&portable)?);
-    let documents = portable.objects.iter().filter_map(|it| it.as_object());
-    let workloads = documents.fold(HEADER.to_owned(), |text, it| {
-        text + "---\n" + &document_text(it)
-    });
     let path = args.file.with_extension("workloads.yaml");
-    let name = path
-        .file_name()
-        .unwrap_or_default()
-        .to_string_lossy()
-        .into_owned();
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let name = name.into_owned();
     let data = PlanningData::built_in();
     pools::prefer_cheap_providers(&mut cluster, &data);
-    let survive = match cluster.survives() {
-        Some("provider") => Domain::Provider,
-        Some("region") => Domain::Region,
-        _ => Domain::Node,
-    };
-    let has_claims = portable.objects.iter().any(|it| {
-        it["kind"] == "PersistentVolumeClaim" || it["spec"]["volumeClaimTemplates"].is_array()
-    });
-    cluster.sized = Some(SizedParts {
-        workloads_file: name.clone(),
-        worker_pools: None,
-        storage: has_claims.then(|| (2, cluster.survives().unwrap_or("node"))),
-        has_arm: portable.groups.iter().any(|it| it.is_arm),
-    });
-    let (draft, _) = imported(&cluster.text(), &name, &workloads)?;
-    let groups = worker_pools(&draft, &portable, &pools::domains(&cluster, survive), &data);
-    if groups[0].is_empty() {
-        return Err(SizingError::NoMachines);
+    // A manifest has one kind of storage for all its workloads.
+    let mut found = None;
+    if !portable.databases.is_empty() && !portable.has_other_volumes {
+        found = with_pools(cluster.clone(), portable.clone(), &name, true, &data)?;
     }
-    pools::adopt(&mut cluster, &portable.groups, &groups);
+    if found.is_none() {
+        found = with_pools(cluster, portable, &name, false, &data)?;
+    }
+    let (cluster, portable) = found.ok_or(SizingError::NoMachines)?;
+    let workloads = workloads::file(&portable);
     let text = cluster.text();
     let design = validated(imported(&text, &name, &workloads)?)?;
-    let verdict = SizingVerdict::of(&design, survive, &data);
+    let verdict = SizingVerdict::of(&design, survived_domain(&cluster), &data);
     Ok(StarterFiles {
         summary: summary::text(
             &cluster,
@@ -150,6 +131,55 @@ fn sized(
         manifest: text,
         workloads: Some((path, workloads)),
     })
+}
+
+fn survived_domain(cluster: &StarterCluster) -> Domain {
+    match cluster.survives() {
+        Some("provider") => Domain::Provider,
+        Some("region") => Domain::Region,
+        Some("zone") => Domain::Zone,
+        _ => Domain::Node,
+    }
+}
+
+/// Returns the cluster with its worker pools, and the workloads with the rules that they need there, unless no machines
+/// suit them. `file` is the name of the workloads file. `is_local` keeps volumes on the disks of their nodes.
+fn with_pools(
+    mut cluster: StarterCluster,
+    mut portable: PortableWorkloads,
+    file: &str,
+    is_local: bool,
+    data: &PlanningData,
+) -> Result<Option<(StarterCluster, PortableWorkloads)>, SizingError> {
+    let mut parts = SizedParts {
+        workloads_file: file.to_owned(),
+        had_zones: portable.old_zones > 1,
+        has_arm: portable.groups.iter().any(|it| it.is_arm),
+        ..SizedParts::default()
+    };
+    cluster.sized = Some(parts.clone());
+    let survive = survived_domain(&cluster);
+    let has_claims = portable.objects.iter().any(|it| {
+        it["kind"] == "PersistentVolumeClaim" || it["spec"]["volumeClaimTemplates"].is_array()
+    });
+    parts.storage = (has_claims && !is_local).then(|| (2, cluster.survives().unwrap_or("node")));
+    cluster.sized = Some(parts.clone());
+    let text = cluster.text();
+    let (mut draft, _) = imported(&text, file, &workloads::file(&portable))?;
+    if add_rules(&draft, &mut portable, survive) {
+        (draft, _) = imported(&text, file, &workloads::file(&portable))?;
+    }
+    let domains = pools::domains(&cluster, &draft, survive);
+    let groups = worker_pools(&draft, &portable, &domains, survive, data);
+    let Some(groups) = groups.filter(|it| !it[0].is_empty()) else {
+        return Ok(None);
+    };
+    cluster.sized = Some(SizedParts {
+        databases: workloads::database_entries(&draft, &portable),
+        ..parts
+    });
+    pools::adopt(&mut cluster, &portable.groups, &groups);
+    Ok(Some((cluster, portable)))
 }
 
 fn control_plane_size(portable: &PortableWorkloads) -> Result<StarterSize, SizingError> {

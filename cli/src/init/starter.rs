@@ -81,6 +81,7 @@ spec:
         out.push_str("\n  nodePools:\n");
         if self.places.is_empty() {
             self.own_pools(&mut out);
+            self.sized_workloads(&mut out);
         } else {
             self.made_pools(&mut out);
             self.entry_points(&mut out);
@@ -217,12 +218,20 @@ spec:
             return;
         }
         let price = self.price_line(ASSUMED_HOST_PRICE);
+        let needed = self.sized.as_ref().and_then(|it| it.host_capacity);
+        let capacity = needed.filter(|_| roles.ends_with("worker"));
+        let capacity = capacity.map_or(String::new(), |it| {
+            format!(
+                "      capacity: {{ cpu: {}, memory: {} }}   # the least that each host needs: enter what it has\n",
+                it.cpu, it.memory
+            )
+        });
         let _ = write!(
             out,
             "    - name: {name}
       provider: own
       roles: [{roles}]
-{price}      hosts:
+{price}{capacity}      hosts:
 "
         );
         for host in hosts {
@@ -302,20 +311,28 @@ spec:
         );
     }
 
-    fn workloads(&self, out: &mut String) {
-        if let Some(sized) = &self.sized {
-            if let Some((replicas, spread)) = sized.storage {
-                let _ = writeln!(
-                    out,
-                    "\n  storage: {{ engine: longhorn, replicas: {replicas}, spread: {spread} }}"
-                );
-            }
+    fn sized_workloads(&self, out: &mut String) {
+        let Some(sized) = &self.sized else { return };
+        if let Some((replicas, spread)) = sized.storage {
             let _ = writeln!(
                 out,
-                "\n  # The workloads that the worker pools are sized for.\n  workloadsFrom: [{}]",
-                scalar_text(&sized.workloads_file)
+                "\n  storage: {{ engine: longhorn, replicas: {replicas}, spread: {spread} }}"
             );
-            return;
+        }
+        let _ = writeln!(
+            out,
+            "\n  # The workloads that the worker pools are sized for.\n  workloadsFrom: [{}]",
+            scalar_text(&sized.workloads_file)
+        );
+        if !sized.databases.is_empty() {
+            out.push_str("\n  # The databases that replicate their own data. The lag is an assumption: enter your own.\n  workloads:\n");
+            out.push_str(&sized.databases);
+        }
+    }
+
+    fn workloads(&self, out: &mut String) {
+        if self.sized.is_some() {
+            return self.sized_workloads(out);
         }
         out.push_str(
             "

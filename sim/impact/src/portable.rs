@@ -4,26 +4,56 @@
 
 mod groups;
 mod object;
+mod placing;
 mod related;
+mod replicas;
+mod selectors;
 mod system;
 mod workload;
 
-pub use groups::{GPU, NodeGroup};
+pub use groups::{DATABASE_ROLE, GPU, NodeGroup};
 
-use quorate_kubernetes::{Name, Objects, Unknown};
+use crate::cloud::is_in_cloud;
+use quorate_kubernetes::{Name, Node, Objects, Unknown};
+use quorate_manifest::manifest::Resources;
+use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use workload::{DumpItems, MovingWorkload};
 
+const WITHOUT_REQUESTS: &str = "May need more room, because they lack CPU or memory requests";
+
+/// The kind, namespace and name of an object.
+pub type ObjectKey = [String; 3];
+
+/// A workload whose pods each store all data, and that replaces a lost primary.
+#[derive(Debug, Clone)]
+pub struct PortableDatabase {
+    /// How long a failover takes.
+    pub failover: Span,
+    /// The workload that performs it, unless the pods do that themselves.
+    pub operator: Option<ObjectKey>,
+}
+
 /// What moves to another cluster.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct PortableWorkloads {
     /// The objects for `workloadsFrom`.
     pub objects: Vec<Value>,
     /// The kinds of nodes that the workloads need. The first one has no labels, taints or GPUs.
     pub groups: Vec<NodeGroup>,
-    /// The index of each workload's group, by the kind, namespace and name of its object.
-    pub members: BTreeMap<[String; 3], usize>,
+    /// The index of each workload's group.
+    pub members: BTreeMap<ObjectKey, usize>,
+    /// The replicated databases.
+    pub databases: BTreeMap<ObjectKey, PortableDatabase>,
+    /// Whether any other workload has volumes.
+    pub has_other_volumes: bool,
+    /// The CPU and memory of all worker nodes of the old cluster.
+    pub old_capacity: Resources,
+    /// The number of zones in which the old cluster has nodes.
+    pub old_zones: usize,
+    /// How the objects differ from the user's own, who has to make the same changes, with the workloads for each.
+    pub changes: BTreeMap<&'static str, BTreeSet<String>>,
     /// What was left out or assumed, with the objects that this applies to.
     pub notes: BTreeMap<&'static str, BTreeSet<String>>,
 }
@@ -40,14 +70,26 @@ impl PortableWorkloads {
         let (staying, mut moving): (Vec<_>, Vec<_>) = MovingWorkload::all(objects, at_maximum)
             .into_iter()
             .partition(system::is_system_workload);
-        let mut portable = Self::default();
+        let zones: BTreeSet<&str> = objects.nodes.values().filter_map(Node::zone).collect();
+        let mut portable = Self {
+            old_zones: zones.len(),
+            old_capacity: groups::worker_capacity(objects),
+            ..Self::default()
+        };
         for workload in &staying {
             portable.note("Left out as parts of the old platform", &workload.name);
         }
         for idle in moving.extract_if(.., |it| it.replicas == 0) {
             portable.note("Left out because they have no replicas", &idle.name);
         }
-        portable.add_workloads(objects, &items, &moving);
+        if objects.nodes.values().any(is_in_cloud) {
+            for workload in &mut moving {
+                if let Some(change) = replicas::outlive_node(workload) {
+                    portable.change(change, &workload.name);
+                }
+            }
+        }
+        let keys = portable.add_workloads(objects, &items, &moving);
         let related = related::related_objects(objects, &items, &moving, &staying);
         portable.objects.extend(related);
         for (note, name) in related::remarks(objects, &moving) {
@@ -56,6 +98,7 @@ impl PortableWorkloads {
         let mut unknown = objects.unknown();
         unknown.retain(|it| it.changes_verdict);
         unknown.extend(moving.iter().filter_map(MovingWorkload::missing_controller));
+        unknown.extend(portable.add_databases(&moving, &keys));
         if !unknown.is_empty() {
             let unknown = Vec::from_iter(unknown.into_iter().map(|it| Unknown { line: 0, ..it }));
             let info = json!({"apiVersion": "dump.quorate.dev/v1", "kind": "DumpInfo", "unknown": unknown});
@@ -64,17 +107,28 @@ impl PortableWorkloads {
         Ok(portable)
     }
 
+    /// The number of workloads whose requests do not show what they need.
+    #[must_use]
+    pub fn without_requests(&self) -> usize {
+        self.notes.get(WITHOUT_REQUESTS).map_or(0, BTreeSet::len)
+    }
+
+    /// Returns the key of each workload's object.
     fn add_workloads(
         &mut self,
         objects: &Objects,
         items: &DumpItems<'_>,
         all: &[MovingWorkload<'_>],
-    ) {
+    ) -> Vec<ObjectKey> {
+        let mut keys = Vec::new();
         let nodes = groups::OldNodes::of(objects, all);
         self.groups.push(nodes.general());
         for workload in all {
             let (name, kind) = (&workload.name, workload.new_kind());
             let mut spec = object::workload_spec(objects, items, workload);
+            if selectors::untie(workload, &mut spec["template"]["spec"]) {
+                self.change("Stop selecting node labels of the old platform", name);
+            }
             let mut group = nodes.general();
             if kind != "DaemonSet" {
                 group = nodes.group_of(workload);
@@ -90,24 +144,7 @@ impl PortableWorkloads {
                     name,
                 );
             }
-            if group.has_gpus {
-                self.note("Assumed to run on any NVIDIA GPU", name);
-            }
-            if workload.can_grow {
-                self.note(
-                    "Sized for their current replicas (see --max-replicas)",
-                    name,
-                );
-            }
-            if workload.is_task() {
-                self.note("Counted as if they ran all the time", name);
-            }
-            if matches!(workload::requests(workload.spec), (0, _) | (_, 0)) {
-                self.note(
-                    "May need more room, because they lack CPU or memory requests",
-                    name,
-                );
-            }
+            self.note_assumptions(workload, &group);
             let known = self.groups.iter().position(|it| *it == group);
             let index = known.unwrap_or(self.groups.len());
             self.groups.extend(known.is_none().then_some(group));
@@ -120,8 +157,55 @@ impl PortableWorkloads {
             self.objects.push(
                 json!({"apiVersion": "apps/v1", "kind": kind, "metadata": metadata, "spec": spec}),
             );
-            self.members.insert(key, index);
+            self.members.insert(key.clone(), index);
+            keys.push(key);
         }
+        keys
+    }
+
+    fn note_assumptions(&mut self, workload: &MovingWorkload<'_>, group: &NodeGroup) {
+        let lacks_requests = matches!(workload::requests(workload.spec), (0, _) | (_, 0));
+        for (applies, note) in [
+            (group.has_gpus, "Assumed to run on any NVIDIA GPU"),
+            (
+                workload.can_grow,
+                "Sized for their current replicas (see --max-replicas)",
+            ),
+            (workload.is_task(), "Counted as if they ran all the time"),
+            (lacks_requests, WITHOUT_REQUESTS),
+        ] {
+            if applies {
+                self.note(note, &workload.name);
+            }
+        }
+    }
+
+    /// Returns the operators that are missing.
+    fn add_databases(&mut self, all: &[MovingWorkload<'_>], keys: &[ObjectKey]) -> Vec<Unknown> {
+        let mut missing = Vec::new();
+        for (workload, key) in all.iter().zip(keys) {
+            let Some(software) = replicas::database(workload) else {
+                self.has_other_volumes |= workload.has_claims();
+                continue;
+            };
+            let operator = replicas::operator(workload, software, all).unwrap_or_else(|it| {
+                missing.push(it);
+                None
+            });
+            let database = PortableDatabase {
+                failover: software.failover.unwrap_or(Span::ZERO),
+                operator: operator.map(|at| keys[at].clone()),
+            };
+            self.databases.insert(key.clone(), database);
+        }
+        missing
+    }
+
+    fn change(&mut self, change: &'static str, name: &Name) {
+        self.changes
+            .entry(change)
+            .or_default()
+            .insert(name.to_string());
     }
 
     fn note(&mut self, note: &'static str, name: &Name) {

@@ -1,42 +1,49 @@
 //! Finds the cheapest worker pools on which the scheduler places all workloads, also after a loss.
 //!
-//! `offers` lists the machine types, `search` proposes pools, and `trial` asks the scheduler about
-//! them. `verdict` evaluates the finished manifest, and does not rely on the search.
+//! `rules` adapts the workloads, `offers` lists the machines, `search` proposes pools, and `trial` asks the scheduler
+//! about them. `verdict` evaluates the finished manifest, and does not rely on the search.
 
 mod demand;
+mod hosts;
+mod machine_types;
 mod offers;
+mod rules;
 mod search;
 mod trial;
 mod verdict;
 
+pub use demand::object_key;
+pub use hosts::SMALLEST_HOST;
+pub use rules::add_rules;
 pub use verdict::SizingVerdict;
 
 use crate::data::PlanningData;
-use demand::GroupDemand;
-use quorate_impact::PortableWorkloads;
-use quorate_manifest::manifest::{Manifest, NodePool, Workload};
+use demand::{GroupDemand, STORING_DOMAINS, has_local_volumes, local_bytes};
+use offers::MachineOffer;
+use quorate_impact::{NodeGroup, PortableWorkloads};
+use quorate_manifest::manifest::{Domain, Manifest, NodePool, Workload};
 use search::PoolSearch;
+use std::collections::BTreeSet;
 use trial::{PoolChoice, PoolTrial};
 
 /// How often pools are enlarged because the pods of other groups take their room.
 const GROWTH_ROUNDS: usize = 12;
 
-/// Returns the worker pools, without names and images, for each node group of `portable`.
+/// Returns the worker pools, without names and images, for each node group of `portable`. Returns `None` if the
+/// manifest has no replicated storage, and too few failure domains have a machine with room for the local volumes.
 ///
 /// `manifest` has the imported workloads. Each entry of `domains` is a failure domain whose loss has to be
-/// survived, with a pool for each of its regions. With a single entry, the loss of a node is survived instead.
+/// survived, with a pool for each of its regions. With a single entry, the loss of a node is survived instead,
+/// or that of a zone if `survive` says so.
 #[must_use]
 pub fn worker_pools(
     manifest: &Manifest,
     portable: &PortableWorkloads,
     domains: &[Vec<NodePool>],
+    survive: Domain,
     data: &PlanningData,
-) -> Vec<Vec<NodePool>> {
-    let group_of = |workload: &Workload| {
-        let object = workload.object.as_ref()?;
-        let key = [&object.kind, &object.pod.namespace, &object.name].map(String::clone);
-        portable.members.get(&key).copied()
-    };
+) -> Option<Vec<Vec<NodePool>>> {
+    let group_of = |workload: &Workload| portable.members.get(&object_key(workload)?).copied();
     let all = Vec::from_iter(
         manifest
             .spec
@@ -49,9 +56,9 @@ pub fn worker_pools(
         let mut own = all.clone();
         own.retain(|it| group_of(it).unwrap_or(0) == at);
         // The first group stores the volumes of all groups.
-        let stored = if at == 0 { all.as_slice() } else { &[] };
-        let demand = GroupDemand::of(manifest, &own, stored);
-        let mut offers = offers::offers(manifest, group, &demand, domains, data);
+        let stores = at == 0 && manifest.spec.storage.is_some();
+        let stored = if stores { all.as_slice() } else { &[] };
+        let mut offers = group_offers(manifest, group, &own, domains, data)?;
         // A pod that no machine can run must not keep the others from getting nodes. The verdict names it.
         own.retain(|it| {
             let alone = GroupDemand::of(manifest, &[*it], &[]);
@@ -60,14 +67,14 @@ pub fn worker_pools(
         let demand = GroupDemand::of(manifest, &own, stored);
         offers.retain(|it| demand.fits_on(&it.room) && (at == 0 || !own.is_empty()));
         searches.push(PoolSearch::new(
-            PoolTrial::new(manifest, &own),
+            PoolTrial::new(manifest, &own, survive),
             demand,
             offers,
         ));
     }
     let mut chosen: Vec<Vec<PoolChoice<'_>>> = searches.iter().map(PoolSearch::cheapest).collect();
     if chosen.len() > 1 {
-        let together = PoolTrial::new(manifest, &all);
+        let together = PoolTrial::new(manifest, &all, survive);
         for _ in 0..GROWTH_ROUNDS {
             let short = together.short_workloads(&chosen.concat(), domains.len() == 1);
             if short.is_empty() {
@@ -77,14 +84,40 @@ pub fn worker_pools(
                 if short.iter().any(|it| group_of(all[*it]) == Some(at)) {
                     pools
                         .iter_mut()
+                        .filter(|it| it.offer.fixed_count().is_none())
                         .for_each(|it| it.count += it.count.div_ceil(8));
                 }
             }
         }
     }
-    searches
-        .iter()
-        .zip(&chosen)
-        .map(|(search, pools)| search.node_pools(pools))
-        .collect()
+    let found = searches.iter().zip(&chosen);
+    Some(
+        found
+            .map(|(search, pools)| search.node_pools(pools))
+            .collect(),
+    )
+}
+
+/// Returns the offers for the nodes that run `workloads`, unless too few have room for their local volumes.
+fn group_offers(
+    manifest: &Manifest,
+    group: &NodeGroup,
+    workloads: &[&Workload],
+    domains: &[Vec<NodePool>],
+    data: &PlanningData,
+) -> Option<Vec<MachineOffer>> {
+    let mut demand = GroupDemand::of(manifest, workloads, &[]);
+    let all = offers::offers(manifest, group, &demand, domains, data);
+    if !workloads.iter().any(|it| has_local_volumes(manifest, it)) {
+        return Some(all);
+    }
+    let storing = |offers: &[MachineOffer]| {
+        let domains: BTreeSet<usize> = offers.iter().map(|it| it.domain).collect();
+        domains.len().min(STORING_DOMAINS)
+    };
+    // In a single failure domain, the pods are spread over nodes.
+    let places = Some(storing(&all)).filter(|it| *it > 1);
+    demand.local_bytes = local_bytes(workloads, places.unwrap_or(STORING_DOMAINS));
+    let large = offers::offers(manifest, group, &demand, domains, data);
+    (storing(&large) == storing(&all)).then_some(large)
 }

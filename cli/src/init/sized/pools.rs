@@ -3,10 +3,11 @@
 use crate::init::answers::each_once;
 use crate::init::design::StarterCluster;
 use crate::init::places::{StarterPlace, further_types};
-use quorate_impact::NodeGroup;
-use quorate_manifest::manifest::{Domain, NodePool, ProviderKind, Role};
+use quorate_impact::{DATABASE_ROLE, NodeGroup};
+use quorate_manifest::manifest::{Domain, Manifest, NodePool, ProviderKind, Role};
 use quorate_manifest::yaml::in_line;
 use quorate_planning::data::{Currency, PlanningData};
+use quorate_planning::sizing::SMALLEST_HOST;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -30,8 +31,22 @@ pub(super) fn prefer_cheap_providers(cluster: &mut StarterCluster, data: &Planni
     });
 }
 
-/// Returns an empty worker pool for each region, grouped by failure domain.
-pub(super) fn domains(cluster: &StarterCluster, survive: Domain) -> Vec<Vec<NodePool>> {
+/// Returns the existing hosts that are worker nodes, as one pool.
+fn existing_hosts(manifest: &Manifest) -> Option<NodePool> {
+    let pools = manifest.spec.node_pools.iter();
+    let pools = pools.filter(|it| !it.hosts.is_empty() && it.roles.contains(&Role::Worker));
+    pools.cloned().reduce(|mut all, more| {
+        all.hosts.extend(more.hosts);
+        all
+    })
+}
+
+/// Returns an empty worker pool for each region, and the existing hosts of `draft`, grouped by failure domain.
+pub(super) fn domains(
+    cluster: &StarterCluster,
+    draft: &Manifest,
+    survive: Domain,
+) -> Vec<Vec<NodePool>> {
     let mut domains = BTreeMap::<String, Vec<NodePool>>::new();
     for place in &cluster.places {
         let domain = match survive {
@@ -45,6 +60,13 @@ pub(super) fn domains(cluster: &StarterCluster, survive: Domain) -> Vec<Vec<Node
             roles: vec![Role::Worker],
             ..NodePool::default()
         });
+    }
+    if let Some(hosts) = existing_hosts(draft) {
+        let domain = match survive {
+            Domain::Provider | Domain::Region => hosts.provider.clone(),
+            Domain::Zone | Domain::Node => String::new(),
+        };
+        domains.entry(domain).or_default().push(hosts);
     }
     domains.into_values().collect()
 }
@@ -64,6 +86,7 @@ pub(super) fn adopt(cluster: &mut StarterCluster, groups: &[NodeGroup], pools: &
         let role = match at {
             0 => "workers".to_owned(),
             _ if group.has_gpus => format!("gpu{at}"),
+            _ if group.labels.contains_key(DATABASE_ROLE) => format!("db{at}"),
             _ => format!("pool{at}"),
         };
         for place in &cluster.places {
@@ -76,9 +99,13 @@ pub(super) fn adopt(cluster: &mut StarterCluster, groups: &[NodeGroup], pools: &
     cluster.workers = pools.iter().flatten().filter_map(|it| it.count).sum();
     if let Some(sized) = &mut cluster.sized {
         sized.worker_pools = Some(text);
+        let nodes = cluster.workers as usize + cluster.hosts.len();
         sized.storage = sized
             .storage
-            .map(|(_, spread)| (pools[0].len().clamp(2, 3), spread));
+            .map(|(_, spread)| (pools[0].len().clamp(2, 3).min(nodes), spread));
+        let capacity = pools.iter().flatten().find_map(|it| it.capacity);
+        sized.host_capacity =
+            (!cluster.hosts.is_empty()).then(|| capacity.unwrap_or(SMALLEST_HOST));
     }
 }
 

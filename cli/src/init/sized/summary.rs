@@ -1,12 +1,13 @@
 //! What `quorate init --from` prints: the verdict, the pools, what needs attention, and the ties to the old cloud.
 
+use super::headline::{capacity, conditions, size_text, verdict_text, workers};
 use crate::args::InitArgs;
 use crate::init::design::StarterCluster;
 use quorate_chaos::results::shell_word;
 use quorate_impact::PortableWorkloads;
 use quorate_kubernetes::ties::Ties;
-use quorate_manifest::manifest::{Manifest, NodePool, Role};
-use quorate_manifest::text::{count_text, list_names, plain};
+use quorate_manifest::manifest::{Manifest, Resources};
+use quorate_manifest::text::{list_names, plain};
 use quorate_planning::sizing::SizingVerdict;
 use std::collections::BTreeSet;
 
@@ -35,7 +36,7 @@ pub(super) fn text(
             "{} ({} × {})",
             it.name,
             it.node_range().0,
-            it.machine_type.as_deref().unwrap_or_default()
+            it.machine_type.as_deref().unwrap_or("existing host")
         )
     });
     let bound = if verdict.price.unknown.is_empty() {
@@ -44,13 +45,23 @@ pub(super) fn text(
         "at least "
     };
     let mut lines = vec![
-        headline(cluster, verdict, unknown.is_empty()),
+        verdict_text(cluster, manifest, verdict, unknown.is_empty())
+            + &conditions(cluster, manifest, portable),
         format!(
             "Created {file} and its workloads file. The cluster costs {bound}{:.0} EUR per month, without your traffic.",
             verdict.price.total
         ),
         list("Worker pools", &pools.collect()),
     ];
+    if portable.old_capacity != Resources::default() {
+        lines.push(format!(
+            "The worker nodes have {}. Those of the old cluster have {}.",
+            size_text(capacity(manifest)),
+            size_text(portable.old_capacity)
+        ));
+    }
+    let changes = portable.changes.iter();
+    lines.extend(changes.map(|(change, names)| list(change, names)));
     lines.extend(verdict.risks.iter().map(|(risk, names)| list(risk, names)));
     if let Some(first) = unknown.first() {
         lines.push(match args.full {
@@ -58,7 +69,7 @@ pub(super) fn text(
             false => format!("Unknown (1 of {}): {}.", unknown.len(), plain(first)),
         });
     }
-    lines.extend(limits(cluster, manifest, args.full));
+    lines.extend(limits(cluster, manifest, portable, args.full));
     lines.extend(portable.notes.iter().map(|(note, names)| list(note, names)));
     if !args.full && lines.len() > MOST_LINES {
         let hidden = lines.split_off(MOST_LINES - 1).len();
@@ -80,14 +91,28 @@ fn titled(title: &str, names: &BTreeSet<String>, full: bool) -> String {
     }
 }
 
-fn workers(manifest: &Manifest) -> impl Iterator<Item = &NodePool> {
-    let pools = manifest.spec.node_pools.iter();
-    pools.filter(|it| it.roles.contains(&Role::Worker))
-}
-
 /// The limits of the cluster itself.
-fn limits(cluster: &StarterCluster, manifest: &Manifest, full: bool) -> Vec<String> {
+fn limits(
+    cluster: &StarterCluster,
+    manifest: &Manifest,
+    portable: &PortableWorkloads,
+    full: bool,
+) -> Vec<String> {
     let (spec, mut lines) = (&manifest.spec, Vec::new());
+    if !portable.databases.is_empty() {
+        let title = match (&spec.storage, portable.has_other_volumes) {
+            (None, _) => "Databases on local volumes (set up their backups)",
+            (Some(_), true) => {
+                "Databases that Longhorn replicates again, because other workloads need it"
+            }
+            (Some(_), false) => {
+                "Databases that Longhorn replicates again, because no system disk is large enough"
+            }
+        };
+        let names = portable.databases.keys();
+        let names = names.map(|[_, namespace, name]| format!("{namespace}/{name}"));
+        lines.push(titled(title, &names.collect(), full));
+    }
     if spec.moves_volumes_by_force() {
         lines.push("Failover is off, so volumes move without fencing, and a network partition can lose writes.".to_owned());
     }
@@ -99,14 +124,15 @@ fn limits(cluster: &StarterCluster, manifest: &Manifest, full: bool) -> Vec<Stri
                 .skip(usize::from(cluster.survives().is_some())),
         );
     }
-    if cluster.load_balancers == 0 {
+    if cluster.load_balancers == 0 && !cluster.places.is_empty() {
         lines.push("Use --zone to add load balancers. Without them, you cannot shift traffic to the cluster,".to_owned());
         lines.push(
             "and `quorate chaos` does not require it to survive the loss of a provider.".to_owned(),
         );
     }
-    let unsized_disks = workers(manifest)
-        .filter(|it| spec.storage.is_some() && spec.volume_room(it).bytes().is_none());
+    let has_volumes = spec.storage.is_some() || !portable.databases.is_empty();
+    let unsized_disks =
+        workers(manifest).filter(|it| has_volumes && spec.volume_room(it).bytes().is_none());
     let unsized_disks: BTreeSet<String> = unsized_disks.map(|it| it.name.clone()).collect();
     if !unsized_disks.is_empty() {
         lines.push(titled(
@@ -116,28 +142,4 @@ fn limits(cluster: &StarterCluster, manifest: &Manifest, full: bool) -> Vec<Stri
         ));
     }
     lines
-}
-
-fn headline(cluster: &StarterCluster, verdict: &SizingVerdict, is_known: bool) -> String {
-    let (pods, nodes) = (
-        count_text(verdict.pods as usize, "pod"),
-        count_text(cluster.workers as usize, "worker node"),
-    );
-    let loss = format!(
-        "the loss of any one {}",
-        cluster.survives().unwrap_or("worker node")
-    );
-    let fits = format!("{nodes} can run the {pods}");
-    match (verdict.unplaced.len(), verdict.reduced.len()) {
-        (0, 0) if is_known => format!("{fits}, also after {loss}."),
-        (0, 0) => format!("{fits}, but it is unknown whether all of them survive {loss}."),
-        (0, reduced) => format!(
-            "{fits}, but {} may lack pods after {loss}.",
-            count_text(reduced, "workload")
-        ),
-        (unplaced, _) => format!(
-            "The design is incomplete: {} cannot be scheduled.",
-            count_text(unplaced, "workload")
-        ),
-    }
 }

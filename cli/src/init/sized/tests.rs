@@ -1,5 +1,8 @@
 //! From a dump to a manifest, its workloads and the summary.
 
+mod platforms;
+mod replicas;
+
 use super::*;
 use crate::args::{Command, CommandLine};
 use crate::init::questions;
@@ -9,11 +12,15 @@ use serde_json::{Value, json};
 
 /// Returns the files and the worker pools.
 fn design(dump: &str, flags: &str) -> (StarterFiles, Vec<NodePool>) {
-    design_with(dump, &format!("--zone example.com {flags}"))
+    design_at(
+        "hetzner,aws,gcp",
+        dump,
+        &format!("--zone example.com {flags}"),
+    )
 }
 
-fn design_with(dump: &str, flags: &str) -> (StarterFiles, Vec<NodePool>) {
-    let line = format!("quorate init --from dump --provider hetzner,aws,gcp {flags}");
+fn design_at(providers: &str, dump: &str, flags: &str) -> (StarterFiles, Vec<NodePool>) {
+    let line = format!("quorate init --from dump --provider {providers} {flags}");
     let Command::Init(args) = CommandLine::parse_from(line.split_whitespace()).command else {
         panic!("it is init");
     };
@@ -37,6 +44,11 @@ fn controller(kind: &str, name: &str, replicas: u32, requests: Value, mut pod: V
     let template = json!({"metadata": {"labels": {"app": name}}, "spec": pod});
     let spec = json!({"replicas": replicas, "selector": {"matchLabels": {"app": name}}, "template": template});
     json!({"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": name}, "spec": spec})
+}
+
+fn node(name: &str, provider_id: &str) -> Value {
+    let status = json!({"capacity": {"cpu": "24", "memory": "175Gi"}});
+    json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": name}, "spec": {"providerID": provider_id}, "status": status})
 }
 
 fn web(replicas: u32, pod: Value) -> Value {
@@ -129,10 +141,7 @@ fn gpus_architectures_labels_and_taints_get_their_own_pools() {
 fn workloads_that_more_nodes_do_not_help_are_named() {
     let set = controller("StatefulSet", "queue", 1, json!({"cpu": "1"}), json!({}));
     let files = design(&list(&[set]), "").0;
-    says(
-        &files,
-        "Down after a loss (`quorate chaos` says why): default/queue.",
-    );
+    says(&files, "deletes lost Nodes (add replicas): default/queue.");
 
     let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "alone"}, "spec": {"containers": [{"name": "a"}]}});
     let files = design(&list(&[pod]), "").0;
@@ -159,7 +168,7 @@ fn webhook_that_can_block_itself_changes_the_verdict() {
 
 #[test]
 fn design_without_load_balancers_says_what_it_lacks() {
-    let files = design_with(&list(&[web(2, json!({}))]), "").0;
+    let files = design_at("hetzner,aws,gcp", &list(&[web(2, json!({}))]), "").0;
     assert!(!files.manifest.contains("resilience:"));
     says(&files, "Use --zone to add load balancers.");
 }

@@ -1,13 +1,17 @@
 //! The kind of node that a workload needs, judged by its rules and by the nodes that run it now.
 
+use super::selectors::{current_key, is_control_plane_key, is_own};
 use super::workload::MovingWorkload;
-use quorate_kubernetes::ties::is_tied_label;
 use quorate_kubernetes::{Node, Objects};
-use quorate_placement::{Labels, Operator, PodTemplate, Requirement, Taint, label};
+use quorate_manifest::manifest::Resources;
+use quorate_placement::{Labels, Operator, PodTemplate, Requirement, ResourceList, Taint, label};
 use std::collections::BTreeSet;
 
 /// The resource name of NVIDIA's GPUs.
 pub const GPU: &str = "nvidia.com/gpu";
+
+/// The label of the nodes that store databases.
+pub const DATABASE_ROLE: &str = "node-role.kubernetes.io/database";
 
 /// Nodes that are interchangeable for their workloads.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -43,16 +47,18 @@ fn is_arm(labels: &Labels) -> bool {
     labels.get(label::ARCH).is_some_and(|it| it == "arm64")
 }
 
-/// Whether the key of a label or taint comes from the user, not from Kubernetes or a vendor.
-fn is_own(key: &str) -> bool {
-    let built_in = [
-        "kubernetes.io/",
-        "node.kubernetes.io/",
-        "quorate.dev/",
-        label::CONTROL_PLANE,
-        "node-role.kubernetes.io/worker",
-    ];
-    !is_tied_label(key) && !built_in.iter().any(|it| key.starts_with(it))
+/// The CPU and memory of all nodes that run workloads.
+pub(super) fn worker_capacity(objects: &Objects) -> Resources {
+    let mut all = Resources::default();
+    for node in objects.nodes.values() {
+        let mut taints = node.placement.taints.iter();
+        if !taints.any(|it| is_control_plane_key(&it.key)) {
+            let has = |resource| node.capacity.get(resource);
+            all.cpu.0 = all.cpu.0.saturating_add(has(ResourceList::CPU));
+            all.memory.0 = all.memory.0.saturating_add(has(ResourceList::MEMORY));
+        }
+    }
+    all
 }
 
 /// Labels that satisfy a pod's node selector and one term of its node affinity, taken from `node` if possible.
@@ -73,7 +79,10 @@ fn wanted_labels(pod: &PodTemplate, node: Option<&Node>) -> Labels {
         let value = node.and_then(|it| it.labels.get(key)).or(values.first());
         (key.clone(), value.cloned().unwrap_or_default())
     });
-    labels.chain(pod.node_selector.clone()).collect()
+    let labels = labels.chain(pod.node_selector.clone());
+    labels
+        .map(|(key, value)| (current_key(&key).to_owned(), value))
+        .collect()
 }
 
 impl<'a> OldNodes<'a> {

@@ -1,12 +1,9 @@
 //! Writes a workload as a controller that depends neither on the old nodes nor on their storage.
 
 use super::workload::{DumpItems, MovingWorkload, requests};
-use quorate_kubernetes::ties::is_tied_label;
 use quorate_kubernetes::{Claim, Objects, OwnerKind};
 use quorate_placement::label;
 use serde_json::{Value, json};
-
-const REQUIRED: &str = "requiredDuringSchedulingIgnoredDuringExecution";
 
 pub(super) fn remove(object: &mut Value, fields: &[&str]) {
     if let Some(object) = object.as_object_mut() {
@@ -82,7 +79,7 @@ pub(super) fn workload_spec(
     ] {
         // The selector of a ReplicationController has another format.
         let is_flat = field == "selector"
-            && kind == Some(&quorate_kubernetes::OwnerKind::ReplicationController);
+            && kind == Some(&OwnerKind::ReplicationController);
         if let Some(value) = own.get(field).filter(|_| !is_flat) {
             spec[field] = value.clone();
         }
@@ -97,8 +94,10 @@ pub(super) fn workload_spec(
     if !claims.is_empty() {
         spec["volumeClaimTemplates"] = claims.into();
     }
-    if workload.new_kind() == "DaemonSet" {
-        remove(&mut spec, &["replicas"]);
+    match workload.new_kind() {
+        "DaemonSet" => remove(&mut spec, &["replicas"]),
+        "Deployment" => remove(&mut spec, &["ordinals", "podManagementPolicy"]),
+        _ => {}
     }
     spec["template"] = json!({"metadata": {"labels": labels}, "spec": pod});
     if !workload.written().annotations.is_empty() {
@@ -134,7 +133,6 @@ fn pod_spec(workload: &MovingWorkload<'_>, template: &Value, running: Option<&Va
         _ => {}
     }
     remove(&mut pod, &["nodeName", "restartPolicy"]);
-    untie(&mut pod);
     pod
 }
 
@@ -147,32 +145,6 @@ pub(super) fn remove_tolerations(pod: &mut Value) -> bool {
             .is_some_and(|key| key.starts_with("node.kubernetes.io/"))
     });
     pod["tolerations"] != before
-}
-
-/// Removes the rules that only the old cluster's nodes can satisfy.
-fn untie(pod: &mut Value) {
-    if let Some(Value::Object(selector)) = pod.get_mut("nodeSelector") {
-        selector.retain(|key, _| !is_tied_label(key));
-    }
-    retain(pod, "topologySpreadConstraints", |it| {
-        let key = it["topologyKey"].as_str().unwrap_or_default();
-        [label::HOSTNAME, label::ZONE, label::REGION].contains(&key) || !is_tied_label(key)
-    });
-    let Some(affinity) = pod.pointer_mut("/affinity/nodeAffinity") else {
-        return;
-    };
-    let terms = affinity.pointer_mut(&format!("/{REQUIRED}/nodeSelectorTerms"));
-    let mut allows_any_node = false;
-    for term in terms.and_then(Value::as_array_mut).into_iter().flatten() {
-        remove(term, &["matchFields"]);
-        retain(term, "matchExpressions", |it| {
-            !it["key"].as_str().is_some_and(is_tied_label)
-        });
-        allows_any_node |= term["matchExpressions"][0].is_null();
-    }
-    if allows_any_node {
-        remove(affinity, &[REQUIRED]);
-    }
 }
 
 /// The volumes that each pod of a StatefulSet has for itself, in the default StorageClass.

@@ -43,14 +43,15 @@ pub(super) fn related_objects(
             "LimitRange" | "ResourceQuota" => neighbors.next().is_some(),
             "PersistentVolumeClaim" => neighbors.any(|it| it.written().claims.contains(&name.name)),
             "Service" => !stays(name),
-            "PodDisruptionBudget" => selects(
-                name,
-                objects
-                    .budgets
-                    .get(name)
-                    .and_then(|it| it.selector.as_ref()),
-                moving,
-            ),
+            "PodDisruptionBudget" => {
+                let budget = objects.budgets.get(name);
+                let selector = budget.and_then(|it| it.selector.as_ref());
+                // An operator's own budgets select roles that no template has, and delay no drain.
+                neighbors.any(|it| {
+                    selector.is_some_and(|selector| it.is_selected(name, selector))
+                        && !it.software().iter().any(|row| row.releases_budget)
+                })
+            }
             _ => false,
         };
         if !moves {

@@ -9,9 +9,14 @@ const NAMESPACES: &str = "amazon-cloudwatch amazon-guardduty calico-apiserver ca
 
 /// How their names begin in `kube-system`.
 const PREFIXES: &str = "ama- anetd aws- azure- calico- canal cilium cloud-controller-manager cloud-node-manager \
-    cluster-autoscaler coredns csi-azure csi-do- do-node-agent ebs-csi- efs-csi- eks- event-exporter-gke fluentbit-gke \
+    cluster-autoscaler coredns csi-azure csi-do- csi-oci- do-node-agent ebs-csi- efs-csi- eks- event-exporter-gke fluentbit-gke \
     gke- hcloud- hubble- ip-masq-agent karpenter kindnet konnectivity- kube-dns kube-flannel kube-proxy \
-    l7-default-backend local-path-provisioner metrics-server node-local-dns pdcsi- svclb- weave-net";
+    l7-default-backend local-path-provisioner metrics-server node-local-dns oke- pdcsi- proxymux- svclb- \
+    vcn-native-ip-cni weave-net";
+
+/// How the namespaces of OpenShift begin that contain what users install.
+const OPENSHIFT_ADD_ONS: &str =
+    "openshift-gitops openshift-logging openshift-operators openshift-pipelines";
 
 /// The labels of the add-ons that GKE and AKS manage.
 const MANAGED: [&str; 2] = [
@@ -22,6 +27,10 @@ const MANAGED: [&str; 2] = [
 pub(super) fn is_system_name(Name { namespace, name }: &Name) -> bool {
     NAMESPACES.split(' ').any(|it| it == namespace)
         || namespace.starts_with("gke-managed-")
+        || (namespace.starts_with("openshift-")
+            && !OPENSHIFT_ADD_ONS
+                .split(' ')
+                .any(|it| namespace.starts_with(it)))
         || (namespace == "kube-system" && PREFIXES.split(' ').any(|it| name.starts_with(it)))
 }
 

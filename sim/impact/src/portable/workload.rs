@@ -1,7 +1,9 @@
 //! Finds the workloads of a dump from its controllers and its pods.
 
 use crate::model::{WorkloadKey, owners};
-use quorate_kubernetes::software::{is_ephemeral, is_stateful, replaces_like_stateful_set};
+use quorate_kubernetes::software::{
+    Software, is_ephemeral, is_stateful, recognize, replaces_like_stateful_set,
+};
 use quorate_kubernetes::{
     Controller, Name, Objects, OwnerKind, Pod, PodSpec, Unknown, UnknownReason,
 };
@@ -63,6 +65,8 @@ pub(super) struct MovingWorkload<'a> {
     pub(super) replicas: u32,
     /// Whether its autoscaler allows more replicas.
     pub(super) can_grow: bool,
+    /// Whether it is a StatefulSet that has to run as a Deployment.
+    pub(super) becomes_deployment: bool,
 }
 
 impl<'a> MovingWorkload<'a> {
@@ -110,6 +114,7 @@ impl<'a> MovingWorkload<'a> {
             Some(Self {
                 spec: largest.or(controller.map(|it| &*it.pod))?,
                 can_grow: max > replicas,
+                becomes_deployment: false,
                 kind,
                 name,
                 controller,
@@ -123,6 +128,11 @@ impl<'a> MovingWorkload<'a> {
     /// The spec with the scheduling rules that its author wrote.
     pub(super) fn written(&self) -> &'a PodSpec {
         self.controller.map_or(self.spec, |it| &*it.pod)
+    }
+
+    /// The rows of the table of known software that apply to it.
+    pub(super) fn software(&self) -> Vec<&'static Software> {
+        recognize(self.kind.as_ref(), self.spec).collect()
     }
 
     /// Whether its pods are meant to end.
@@ -142,6 +152,7 @@ impl<'a> MovingWorkload<'a> {
     /// The kind of the object that represents it.
     pub(super) fn new_kind(&self) -> &'static str {
         match &self.kind {
+            _ if self.becomes_deployment => "Deployment",
             Some(OwnerKind::DaemonSet) => "DaemonSet",
             Some(kind) if is_stateful(kind) && !self.is_task() => "StatefulSet",
             _ => "Deployment",

@@ -1,5 +1,6 @@
 //! What the workloads of a node group request together.
 
+use quorate_impact::ObjectKey;
 use quorate_manifest::manifest::{Manifest, Workload};
 use quorate_model::scheduling::pod_template;
 use quorate_placement::{ResourceList, label};
@@ -7,6 +8,9 @@ use std::collections::BTreeMap;
 
 /// The share of a disk that volumes may fill. Longhorn reserves the rest by default.
 const DISK_FILL: f64 = 0.7;
+
+/// The number of failure domains that keep a replica of each volume or StatefulSet.
+pub(super) const STORING_DOMAINS: usize = 3;
 
 /// An amount of a resource.
 #[derive(Debug, Clone, Copy, Default)]
@@ -25,19 +29,42 @@ impl Requested {
 
 #[derive(Debug, Default)]
 pub(super) struct GroupDemand {
-    /// The resources that any pod requests, by name.
+    /// The resources that the pods request after a loss, by name.
     pub(super) resources: BTreeMap<String, Requested>,
-    /// The most pods of one workload that cannot share a node.
+    /// The fewest nodes that have to remain after a loss.
     pub(super) nodes: u32,
-    /// The sizes of the volumes, in bytes.
+    /// The sizes of the volumes in replicated storage, in bytes.
     pub(super) volumes: Requested,
+    /// The bytes of local volumes that one node can get.
+    pub(super) local_bytes: f64,
     /// Whether a workload depends on the spread of its pods: see [`has_bound_replicas`].
     pub(super) needs_spread: bool,
+}
+
+/// Identifies the object of an imported workload.
+#[must_use]
+pub fn object_key(workload: &Workload) -> Option<ObjectKey> {
+    let object = workload.object.as_ref()?;
+    Some([&object.kind, &object.pod.namespace, &object.name].map(String::clone))
 }
 
 /// Whether a workload has several pods, which stay on their nodes when these are lost.
 pub(super) fn has_bound_replicas(workload: &Workload) -> bool {
     workload.replicas > 1 && workload.is_object("StatefulSet")
+}
+
+/// Whether the pods of a workload can run only on the nodes that have their volumes.
+pub(super) fn has_local_volumes(manifest: &Manifest, workload: &Workload) -> bool {
+    manifest.spec.storage.is_none() && workload.is_stateful()
+}
+
+/// The bytes that one node needs if the pods of each workload are spread over so many places. The scheduler does not
+/// know the size of a local volume, so any node can get pods of all workloads.
+pub(super) fn local_bytes(workloads: &[&Workload], places: usize) -> f64 {
+    let each = workloads.iter().filter_map(|it| {
+        Some(it.data?.size.0 as f64 * f64::from(it.replicas.div_ceil(places as u32)))
+    });
+    each.sum()
 }
 
 impl GroupDemand {
@@ -48,22 +75,25 @@ impl GroupDemand {
             ..Self::default()
         };
         for workload in workloads {
-            demand.needs_spread |= has_bound_replicas(workload);
+            let mut pods = workload.replicas;
+            if has_bound_replicas(workload) {
+                demand.needs_spread = true;
+                demand.nodes = demand.nodes.max(pods.min(STORING_DOMAINS as u32) - 1);
+                if has_local_volumes(manifest, workload) {
+                    pods -= pods.div_ceil(STORING_DOMAINS as u32);
+                }
+            }
             let pod = pod_template(manifest, workload);
             let avoids_itself = pod.pod_anti_affinity.required.iter().any(|term| {
                 term.topology_key == label::HOSTNAME
                     && term.selector.iter().any(|it| it.matches(&pod.labels))
             });
             if avoids_itself || !pod.host_ports.is_empty() {
-                demand.nodes = demand.nodes.max(workload.replicas);
+                demand.nodes = demand.nodes.max(pods);
             }
             let requests = pod.requests.with(ResourceList::PODS, 1).0;
             for (name, amount) in requests.into_iter().filter(|it| it.1 > 0) {
-                demand
-                    .resources
-                    .entry(name)
-                    .or_default()
-                    .add(amount, workload.replicas);
+                demand.resources.entry(name).or_default().add(amount, pods);
             }
         }
         for workload in stored {

@@ -4,7 +4,7 @@
 //! `1 / (n - 1)` of the pods. The search starts there for each `n`, adds margins until the pods fit, and
 //! then makes one pool after the other cheaper.
 
-use super::demand::GroupDemand;
+use super::demand::{GroupDemand, STORING_DOMAINS};
 use super::offers::MachineOffer;
 use super::trial::{PoolChoice, PoolTrial};
 use quorate_manifest::manifest::{Disk, NodePool};
@@ -27,8 +27,6 @@ const MARGINS: [(f64, f64, u32); 9] = [
 const LARGE_POOL: u32 = 70;
 /// The number of pods times the number of trials that may be spent on making pools cheaper.
 const TRIAL_PODS: usize = 60_000;
-/// The number of failure domains that keep a replica of each volume or StatefulSet.
-const STORING_DOMAINS: usize = 3;
 
 pub(super) struct PoolSearch<'a> {
     trial: PoolTrial<'a>,
@@ -38,17 +36,13 @@ pub(super) struct PoolSearch<'a> {
 }
 
 /// Identifies pools that have been tried.
-fn key(pools: &[PoolChoice<'_>]) -> Vec<(Option<String>, Option<String>, u32)> {
-    pools
-        .iter()
-        .map(|it| {
-            (
-                it.offer.pool.region.clone(),
-                it.offer.pool.machine_type.clone(),
-                it.count,
-            )
-        })
-        .collect()
+fn key(pools: &[PoolChoice<'_>]) -> Vec<(String, u32)> {
+    let each = pools.iter().map(|it| {
+        let pool = &it.offer.pool;
+        let machine = (&pool.region, &pool.machine_type, pool.capacity);
+        (format!("{machine:?}"), it.count)
+    });
+    each.collect()
 }
 
 impl<'a> PoolSearch<'a> {
@@ -108,7 +102,7 @@ impl<'a> PoolSearch<'a> {
                 size: Bytes(kind.disk_gib(size) << 30),
             };
             NodePool {
-                count: Some(it.count),
+                count: it.offer.fixed_count().is_none().then_some(it.count),
                 disks: Vec::from_iter((size.0 > 0 && kind.adds_disks()).then_some(disk)),
                 ..it.offer.pool.clone()
             }
@@ -155,13 +149,14 @@ impl<'a> PoolSearch<'a> {
         offers: &'b [MachineOffer],
         count: impl Fn(&MachineOffer) -> u32,
     ) -> PoolChoice<'b> {
-        let pools = offers.iter().map(|offer| PoolChoice {
-            offer,
-            count: count(offer),
+        let pools = offers.iter().map(|offer| {
+            let (needed, fixed) = (count(offer), offer.fixed_count());
+            let excess = needed.saturating_sub(fixed.unwrap_or(LARGE_POOL));
+            let count = fixed.unwrap_or(needed);
+            (excess, PoolChoice { offer, count })
         });
-        let best =
-            pools.min_by_key(|it| (it.count.max(LARGE_POOL), (self.price(it) * 100.0) as u64));
-        best.expect("each failure domain has an offer")
+        let best = pools.min_by_key(|(excess, it)| (*excess, (self.price(it) * 100.0) as u64));
+        best.expect("each failure domain has an offer").1
     }
 
     /// Divides the pods among the `used` cheapest failure domains.
@@ -192,7 +187,8 @@ impl<'a> PoolSearch<'a> {
             let limit = self.price(pool);
             for offer in offers {
                 let most = ((limit / offer.price) as u32).min(pool.count.max(LARGE_POOL));
-                let mut smaller = (0..=most).rev().map(|count| PoolChoice { offer, count });
+                let counts = offer.fixed_count().map_or(0..=most, |it| it..=it);
+                let mut smaller = counts.rev().map(|count| PoolChoice { offer, count });
                 if let Some(choice) = smaller.find(|it| self.price(it) < limit) {
                     let mut next = pools.to_vec();
                     next[at] = choice;

@@ -1,7 +1,8 @@
 //! Asks the scheduler whether pools are large enough, before and after each loss.
 
+use super::demand::has_local_volumes;
 use super::offers::MachineOffer;
-use quorate_manifest::manifest::{Manifest, Workload};
+use quorate_manifest::manifest::{Domain, Manifest, Workload};
 use quorate_model::scheduling::pod_template;
 use quorate_placement::{Cluster, NodeId, NodeState, Pod, ResourceList, TemplateId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,10 +22,14 @@ pub(super) struct PoolTrial<'a> {
     /// A cluster with a template for each workload, and no nodes.
     empty: Cluster,
     pub(super) pods: Vec<Pod>,
+    /// By workload: whether its lost pods start on other nodes.
+    can_move: Vec<bool>,
+    /// Whether all pools are in one region, and have to survive the loss of any of its zones.
+    by_zone: bool,
 }
 
 impl<'a> PoolTrial<'a> {
-    pub(super) fn new(manifest: &'a Manifest, workloads: &[&Workload]) -> Self {
+    pub(super) fn new(manifest: &'a Manifest, workloads: &[&Workload], survive: Domain) -> Self {
         let (mut empty, mut pods) = (Cluster::default(), Vec::new());
         for workload in workloads {
             let template = empty.add_template(pod_template(manifest, workload));
@@ -34,11 +39,13 @@ impl<'a> PoolTrial<'a> {
             manifest,
             empty,
             pods,
+            by_zone: survive == Domain::Zone,
+            can_move: Vec::from_iter(workloads.iter().map(|it| !has_local_volumes(manifest, it))),
         }
     }
 
     /// Returns the indices of workloads that need more nodes; none if the pools are large enough. The losses
-    /// are those of each failure domain, or with `by_node` of one node in each pool.
+    /// are those of each zone or failure domain, or else with `by_node` of one node in each pool.
     pub(super) fn short_workloads(
         &self,
         pools: &[PoolChoice<'_>],
@@ -58,7 +65,9 @@ impl<'a> PoolTrial<'a> {
                     empty.set_state(node, NodeState::Deleted);
                     spares.push(node);
                 }
-                if !by_node {
+                if self.by_zone {
+                    losses.entry(number % zones.len()).or_default().push(node);
+                } else if !by_node {
                     losses.entry(pool.offer.domain).or_default().push(node);
                 } else if number == 0 {
                     losses.insert(at, vec![node]);
@@ -72,7 +81,8 @@ impl<'a> PoolTrial<'a> {
             let before = helped_by(whole.clone(), &pending, &spares);
             let after = losses.values().map(|lost| {
                 let (mut left, mut spares) = (whole.clone(), spares.clone());
-                let pods = delete_nodes(&mut left, lost);
+                let mut pods = delete_nodes(&mut left, lost);
+                pods.retain(|it| self.can_move[it.template.0]);
                 let pending = left.schedule(pods, seed).pending;
                 spares.retain(|it| !lost.contains(it));
                 helped_by(left, &pending, &spares)

@@ -16,8 +16,10 @@ pub struct SizingVerdict {
     pub pods: u64,
     /// The workloads with a pod that cannot run even without a failure.
     pub unplaced: BTreeSet<String>,
-    /// The other workloads with a pod that may not run after some loss.
+    /// The other workloads that may lack pods after some loss.
     pub reduced: BTreeSet<String>,
+    /// Whether there is a StatefulSet that works without its lost pods, which are not replaced.
+    pub has_spare_replicas: bool,
     /// What is wrong with workloads and what helps, in the order of severity.
     pub risks: Vec<(&'static str, BTreeSet<String>)>,
     /// The price of a month without failures, in euros.
@@ -27,10 +29,10 @@ pub struct SizingVerdict {
 const RISKS: [&str; 7] = [
     "No node can run them (`quorate check` says why)",
     "Down with their node, as one replica with a volume (add a standby)",
+    "Down after a loss, because no cloud controller deletes lost Nodes (add replicas)",
     "Down after a loss (`quorate chaos` says why)",
     "Webhooks that can block their own new pods (exempt their namespace)",
     "Workloads whose PodDisruptionBudget blocks upgrades (add a replica)",
-    "Workloads that can lose too many pods at once (add a topology spread constraint)",
     "Some pods wait after a loss (`quorate report` says how many)",
 ];
 
@@ -49,6 +51,7 @@ impl SizingVerdict {
             }
         }
         let (mut pods, mut unplaced, mut reduced) = (0, BTreeSet::new(), BTreeSet::new());
+        let mut has_spare_replicas = false;
         let mut risks = BTreeMap::<usize, BTreeSet<String>>::new();
         for (at, workload) in all.iter().enumerate().filter(|(_, it)| !it.is_daemon_set()) {
             let name = match &workload.object {
@@ -56,17 +59,17 @@ impl SizingVerdict {
                 None => workload.name.clone(),
             };
             let replicas = workload.replicas;
-            let (is_unplaced, is_reduced) = (
-                whole.pod_counts(at).running < replicas,
-                fewest[at] < replicas,
-            );
+            let is_unplaced = whole.pod_counts(at).running < replicas;
+            let is_down = fewest[at] < workload.needed_pods(all);
+            let is_reduced = fewest[at] < replicas && (is_down || !has_bound_replicas(workload));
+            has_spare_replicas |= fewest[at] < replicas && !is_reduced;
             let applies: [bool; RISKS.len()] = [
                 is_unplaced,
                 replicas == 1 && workload.is_stateful(),
-                is_reduced && fewest[at] < workload.needed_pods(all),
+                is_down && workload.stays_without_data(),
+                is_down,
                 can_block_itself(workload, survive),
                 workload.disruption_budget() >= replicas,
-                has_bound_replicas(workload) && !is_spread(workload, survive),
                 is_reduced,
             ];
             if let Some(worst) = applies.iter().position(|it| *it) {
@@ -83,6 +86,7 @@ impl SizingVerdict {
             pods,
             unplaced,
             reduced,
+            has_spare_replicas,
             risks: risks
                 .into_iter()
                 .map(|(at, names)| (RISKS[at], names))

@@ -1,0 +1,185 @@
+//! StatefulSets and databases, which have to survive in the design what they survive in the dump.
+
+use super::*;
+
+const LARGE: &str = "500Gi";
+
+fn stateful_set(name: &str, replicas: u32) -> Value {
+    controller(
+        "StatefulSet",
+        name,
+        replicas,
+        json!({"cpu": "100m", "memory": "1Gi"}),
+        json!({}),
+    )
+}
+
+/// Three instances of CloudNativePG in different zones, and a budget for the primary.
+fn postgres(size: &str) -> Vec<Value> {
+    let selector = json!({"matchLabels": {"cnpg.io/instanceRole": "primary"}});
+    let mut items = vec![
+        json!({"apiVersion": "policy/v1", "kind": "PodDisruptionBudget",
+        "metadata": {"name": "db-primary"}, "spec": {"minAvailable": 1, "selector": selector}}),
+    ];
+    for (name, role) in [
+        ("db-1", "primary"),
+        ("db-2", "replica"),
+        ("db-3", "replica"),
+    ] {
+        let owner = json!({"apiVersion": "postgresql.cnpg.io/v1", "kind": "Cluster", "name": "db", "controller": true});
+        let labels = json!({"cnpg.io/podRole": "instance", "cnpg.io/instanceRole": role});
+        let term = json!({"topologyKey": "topology.kubernetes.io/zone", "labelSelector": {"matchLabels": {"cnpg.io/podRole": "instance"}}});
+        let spec = json!({
+            "containers": [{"name": "postgres", "resources": {"requests": {"cpu": "1", "memory": "2Gi"}}}],
+            "affinity": {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}},
+            "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": name}}],
+        });
+        items.push(json!({"apiVersion": "v1", "kind": "Pod", "spec": spec,
+            "metadata": {"name": name, "labels": labels, "ownerReferences": [owner]}}));
+        items.push(
+            json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": name},
+            "spec": {"resources": {"requests": {"storage": size}}}}),
+        );
+    }
+    items
+}
+
+fn with_operator(mut items: Vec<Value>) -> Vec<Value> {
+    items.push(controller(
+        "Deployment",
+        "cloudnative-pg",
+        1,
+        json!({"cpu": "100m"}),
+        json!({}),
+    ));
+    items
+}
+
+/// The manifest with its workloads, and the codes of its findings.
+fn checked(files: &StarterFiles) -> (Manifest, Vec<&'static str>) {
+    let workloads = &files.workloads.as_ref().unwrap().1;
+    let (manifest, mut findings) = imported(&files.manifest, "workloads", workloads).unwrap();
+    findings.extend(quorate_validate::validate(&manifest));
+    (manifest, findings.iter().map(|it| it.code).collect())
+}
+
+#[test]
+fn single_pod_that_a_cloud_replaces_is_replaced_in_the_design() {
+    let items = [
+        node("a", "aws:///a/i-1"),
+        stateful_set("controller", 1),
+        stateful_set("alertmanager", 1),
+    ];
+    let files = design(&list(&items), "").0;
+    says(
+        &files,
+        "keeps enough of them after the loss of any one provider. This requires the changes to 2 workloads below.",
+    );
+    says(
+        &files,
+        "Make them Deployments, because a StatefulSet keeps its pod on a lost node: default/controller.",
+    );
+    let workloads = checked(&files).0.spec.workloads;
+    let named = |name: &str| workloads.iter().find(|it| it.name == name).unwrap();
+    assert!(named("controller").is_object("Deployment"));
+    let alerts = named("alertmanager");
+    assert_eq!(
+        (alerts.replicas, alerts.spread.unwrap().across),
+        (2, Domain::Provider)
+    );
+    assert!(
+        files
+            .workloads
+            .unwrap()
+            .1
+            .contains("#   default/controller\n")
+    );
+}
+
+#[test]
+fn single_pod_with_data_in_memory_stays_a_stateful_set() {
+    let files = design(
+        &list(&[node("a", "aws:///a/i-1"), stateful_set("redis", 1)]),
+        "",
+    )
+    .0;
+    says(&files, "but 1 workload may lack pods");
+    says(
+        &files,
+        "no cloud controller deletes lost Nodes (add replicas): default/redis.",
+    );
+}
+
+#[test]
+fn majority_gets_three_nodes_at_a_single_provider() {
+    let (files, pools) = design_at("hetzner", &list(&[stateful_set("etcd", 3)]), "");
+    says(
+        &files,
+        "keeps enough of them after the loss of any one node.",
+    );
+    assert_eq!(pools[0].count, Some(3));
+}
+
+#[test]
+fn replicated_database_is_stored_once_at_each_provider() {
+    let (files, pools) = design(&list(&postgres(LARGE)), "");
+    let (manifest, codes) = checked(&files);
+    let spec = &manifest.spec;
+    assert!(spec.storage.is_none() && files.manifest.contains("localStorage:"));
+    assert!(spec.workloads[0].is_database());
+    assert_eq!(pools.len(), 3);
+    for pool in &pools {
+        // Local volumes are on the system disk, and additional disks stay empty.
+        assert!(
+            spec.boot_disk(pool).bytes().unwrap() > 550 << 30,
+            "{pool:?}"
+        );
+        assert_eq!((pool.count, pool.disks.len()), (Some(1), 0));
+    }
+    for code in [
+        "database-not-spread",
+        "object-without-target",
+        "volume-exceeds-disks",
+    ] {
+        assert!(!codes.contains(&code), "{codes:?}");
+    }
+    says(&files, "it is unknown whether");
+    says(
+        &files,
+        "the operator that replaces the primary of default/db is missing",
+    );
+}
+
+#[test]
+fn only_a_large_database_gets_its_own_nodes() {
+    let (files, pools) = design(&list(&with_operator(postgres(LARGE))), "");
+    says(
+        &files,
+        "keeps enough of them after the loss of any one provider.",
+    );
+    assert!(files.manifest.contains("operator: cloudnative-pg\n"));
+    for pool in &pools {
+        let is_large = checked(&files).0.spec.boot_disk(pool).bytes() > Some(500 << 30);
+        assert_eq!(pool.name.starts_with("db"), is_large, "{pool:?}");
+    }
+    let (_, pools) = design(&list(&with_operator(postgres("10Gi"))), "");
+    assert!(pools.iter().all(|it| it.name.starts_with("workers")));
+}
+
+#[test]
+fn database_on_longhorn_comes_with_the_reason() {
+    let mut uploads = stateful_set("uploads", 1);
+    uploads["spec"]["volumeClaimTemplates"] = json!([{"metadata": {"name": "data"}, "spec": {"resources": {"requests": {"storage": "1Gi"}}}}]);
+    for (items, reason) in [
+        (
+            [postgres("10Gi"), vec![uploads]].concat(),
+            "other workloads need it",
+        ),
+        (postgres("1Ti"), "no system disk is large enough"),
+    ] {
+        let files = design(&list(&items), "").0;
+        says(&files, &format!("{reason}: default/db."));
+        let spec = checked(&files).0.spec;
+        assert!(spec.storage.is_some() && spec.workloads[0].is_database());
+    }
+}

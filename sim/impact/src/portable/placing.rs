@@ -1,0 +1,75 @@
+//! Adds the scheduling rules that workloads need because of the design of the new cluster.
+
+use super::groups::DATABASE_ROLE;
+use super::object::retain;
+use super::{ObjectKey, PortableWorkloads};
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+
+impl PortableWorkloads {
+    /// Requires that the pods of these workloads are spread evenly over the values of a node label.
+    pub fn spread(&mut self, workloads: &BTreeSet<ObjectKey>, key: &str) {
+        let change = "Add the topology spread constraint that the workloads file has";
+        self.change_templates(workloads, change, |template| {
+            let constraint = json!({
+                "maxSkew": 1,
+                "topologyKey": key,
+                "whenUnsatisfiable": "DoNotSchedule",
+                "nodeTaintsPolicy": "Honor",
+                "labelSelector": {"matchLabels": template["metadata"]["labels"]},
+            });
+            let (pod, field) = (&mut template["spec"], "topologySpreadConstraints");
+            retain(pod, field, |it| it["topologyKey"] != key);
+            match &mut pod[field] {
+                Value::Array(all) => all.push(constraint),
+                none => *none = json!([constraint]),
+            }
+        });
+    }
+
+    /// Gives the databases that share their nodes with other workloads a group of their own. Returns whether there
+    /// were any.
+    pub fn separate_databases(&mut self) -> bool {
+        let others = self.members.iter();
+        let others =
+            others.filter(|(key, _)| key[0] != "DaemonSet" && !self.databases.contains_key(*key));
+        let shared: BTreeSet<usize> = others.map(|it| *it.1).collect();
+        let mut moved: BTreeSet<ObjectKey> = self.databases.keys().cloned().collect();
+        moved.retain(|it| shared.contains(&self.members[it]));
+        let mut new_groups = BTreeMap::new();
+        for key in &moved {
+            let old = self.members[key];
+            let new = *new_groups.entry(old).or_insert_with(|| {
+                let mut group = self.groups[old].clone();
+                group.labels.insert(DATABASE_ROLE.to_owned(), String::new());
+                self.groups.push(group);
+                self.groups.len() - 1
+            });
+            self.members.insert(key.clone(), new);
+        }
+        let change =
+            "Select the nodes with large disks, by the label node-role.kubernetes.io/database";
+        self.change_templates(&moved, change, |template| {
+            template["spec"]["nodeSelector"][DATABASE_ROLE] = "".into();
+        });
+        !moved.is_empty()
+    }
+
+    fn change_templates(
+        &mut self,
+        workloads: &BTreeSet<ObjectKey>,
+        change: &'static str,
+        edit: impl Fn(&mut Value),
+    ) {
+        for object in &mut self.objects {
+            let metadata = &object["metadata"];
+            let key = [&object["kind"], &metadata["namespace"], &metadata["name"]]
+                .map(|it| it.as_str().unwrap_or_default().to_owned());
+            if workloads.contains(&key) {
+                edit(&mut object["spec"]["template"]);
+                let names = self.changes.entry(change).or_default();
+                names.insert(format!("{}/{}", key[1], key[2]));
+            }
+        }
+    }
+}

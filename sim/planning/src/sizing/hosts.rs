@@ -1,0 +1,34 @@
+//! The sizes that existing hosts could have. Their number is fixed, so the search finds the least that each one needs.
+
+use quorate_impact::NodeGroup;
+use quorate_manifest::manifest::{NodePool, Resources};
+use quorate_manifest::units::{Bytes, Cpu};
+
+/// The smallest host that is considered.
+pub const SMALLEST_HOST: Resources = Resources {
+    cpu: Cpu(2_000),
+    memory: Bytes(4 << 30),
+};
+
+/// The hosts are paid for anyway. This price of a CPU, or of 4 GiB, only makes the search prefer smaller ones.
+const NOMINAL_EUROS: f64 = 0.01;
+
+/// Returns the pool with each size and its price. Hosts have neither labels nor GPUs that Quorate knows of.
+pub(super) fn sizes(hosts: &NodePool, group: &NodeGroup) -> Vec<(f64, NodePool)> {
+    if group.has_gpus || !group.labels.is_empty() {
+        return Vec::new();
+    }
+    let cpus = [2u64, 4, 8, 16, 32, 64, 128].into_iter();
+    let sizes = cpus.flat_map(|cpus| [2, 4, 8].map(|each| (cpus, cpus * each)));
+    let pools = sizes.map(|(cpus, gib)| {
+        let pool = NodePool {
+            capacity: Some(Resources {
+                cpu: Cpu(cpus * 1_000),
+                memory: Bytes(gib << 30),
+            }),
+            ..hosts.clone()
+        };
+        ((cpus + gib / 4) as f64 * NOMINAL_EUROS, pool)
+    });
+    pools.collect()
+}

@@ -1,0 +1,138 @@
+//! The machine types of a price list that suit a node group, each as a pool with the system disk that it needs.
+//!
+//! Only types with at least 2 CPUs and 4 GiB are considered, and neither burstable nor spot machines.
+
+use super::demand::GroupDemand;
+use crate::data::{Currency, PlanningData};
+use quorate_impact::{GPU, NodeGroup};
+use quorate_manifest::manifest::{NodePool, ProviderKind, Resources, Taint, TaintEffect};
+use quorate_manifest::units::Bytes;
+use quorate_model::catalog;
+use quorate_placement::{self as placement, ResourceList};
+
+/// The space for the operating system and for images on a boot disk, in GiB.
+const SYSTEM_GIB: u64 = 20;
+/// An image with a master boot record cannot use a larger boot disk.
+const LARGEST_GIB: u64 = 2_047;
+
+/// Returns a pool of each suitable type, with the monthly price of one machine in euros.
+pub(super) fn pools(
+    kind: ProviderKind,
+    site: &NodePool,
+    group: &NodeGroup,
+    demand: &GroupDemand,
+    data: &PlanningData,
+) -> Vec<(f64, NodePool)> {
+    let region = site.region.as_deref().unwrap_or_default();
+    let rows = data.machines.in_region(kind, region);
+    let pools = rows.filter_map(|it| {
+        let pool = pool_of(kind, &it.machine_type, site, group, demand)?;
+        Some((data.exchange(it.monthly, it.currency, Currency::Eur), pool))
+    });
+    pools.collect()
+}
+
+/// The GiB that the pods of one machine need on its boot disk: their ephemeral storage, and their local volumes.
+fn data_gib(size: Resources, demand: &GroupDemand) -> u64 {
+    let scratch = demand.get(ResourceList::EPHEMERAL_STORAGE);
+    let share = (size.cpu.0 as f64 / demand.get(ResourceList::CPU).total).min(1.0);
+    let bytes = (scratch.total * share).max(scratch.largest) + demand.local_bytes;
+    // The kubelet keeps a tenth of the disk free.
+    ((bytes / 0.9) as u64) >> 30
+}
+
+/// Returns a pool of this type, unless the type is unsuitable.
+fn pool_of(
+    kind: ProviderKind,
+    name: &str,
+    site: &NodePool,
+    group: &NodeGroup,
+    demand: &GroupDemand,
+) -> Option<NodePool> {
+    let size =
+        catalog::machine(kind, name).filter(|it| it.cpu.0 >= 2_000 && it.memory.0 >= 4 << 30)?;
+    let is_retired = catalog::successor(kind, name, site.region.as_deref()?).is_some();
+    if is_retired || is_excluded(kind, name) || has_one_gpu(kind, name) != group.has_gpus {
+        return None;
+    }
+    let needed = data_gib(size, demand);
+    let has_volumes = demand.local_bytes > 0.0;
+    let most = kind
+        .included_disk(name)
+        .map_or(LARGEST_GIB, |it| it.0 >> 30);
+    if has_volumes && needed + SYSTEM_GIB > most {
+        return None;
+    }
+    let is_adjustable = matches!(
+        kind,
+        ProviderKind::Aws
+            | ProviderKind::Gcp
+            | ProviderKind::Azure
+            | ProviderKind::Exoscale
+            | ProviderKind::Oci
+            | ProviderKind::Verda
+    );
+    // These have no smaller boot volume.
+    let least_gib = match kind {
+        ProviderKind::Oci | ProviderKind::Verda => catalog::DEFAULT_BOOT_GIB,
+        _ => 0,
+    };
+    let taints = group.taints.iter().map(|it| Taint {
+        key: it.key.clone(),
+        value: it.value.clone(),
+        effect: match it.effect {
+            placement::TaintEffect::NoSchedule => TaintEffect::NoSchedule,
+            placement::TaintEffect::PreferNoSchedule => TaintEffect::PreferNoSchedule,
+            placement::TaintEffect::NoExecute => TaintEffect::NoExecute,
+        },
+    });
+    Some(NodePool {
+        machine_type: Some(name.to_owned()),
+        labels: group.labels.clone(),
+        taints: taints.collect(),
+        extended_resources: group
+            .has_gpus
+            .then(|| (GPU.to_owned(), 1))
+            .into_iter()
+            .collect(),
+        system_disk: (is_adjustable && (has_volumes || needed > SYSTEM_GIB)).then_some(Bytes(
+            (needed.max(SYSTEM_GIB) + SYSTEM_GIB).max(least_gib) << 30,
+        )),
+        ..site.clone()
+    })
+}
+
+/// Burstable types cannot sustain the CPU that pods request. The price lists do not say where DigitalOcean and
+/// Exoscale have GPUs.
+fn is_excluded(kind: ProviderKind, name: &str) -> bool {
+    match kind {
+        ProviderKind::Aws => name.starts_with('t') || name.contains("-flex"),
+        ProviderKind::Azure => name.starts_with("Standard_B"),
+        ProviderKind::Digitalocean | ProviderKind::Exoscale => name.starts_with("gpu"),
+        _ => false,
+    }
+}
+
+/// Whether a type of the built-in price lists has exactly one NVIDIA GPU.
+fn has_one_gpu(kind: ProviderKind, name: &str) -> bool {
+    match kind {
+        ProviderKind::Aws => matches!(
+            name.split_once('.'),
+            Some((
+                "g4dn" | "g5" | "g6" | "g6e",
+                "xlarge" | "2xlarge" | "4xlarge" | "8xlarge"
+            ))
+        ),
+        ProviderKind::Gcp => matches!(
+            name.strip_prefix("g2-standard-"),
+            Some("4" | "8" | "16" | "32")
+        ),
+        ProviderKind::Azure => matches!(
+            name.strip_prefix("Standard_NC"),
+            Some("4as_T4_v3" | "8as_T4_v3" | "16as_T4_v3" | "24ads_A100_v4" | "40ads_H100_v5")
+        ),
+        ProviderKind::Verda => name.starts_with('1'),
+        ProviderKind::Cloudrift => matches!(name.rsplit_once('.'), Some((_, "1"))),
+        _ => false,
+    }
+}

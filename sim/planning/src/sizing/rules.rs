@@ -1,0 +1,51 @@
+//! Chooses the scheduling rules that workloads need in a design.
+
+use super::demand::{has_bound_replicas, has_local_volumes, object_key};
+use quorate_impact::PortableWorkloads;
+use quorate_manifest::manifest::{Domain, Manifest, Workload};
+use quorate_model::scheduling::{pod_template, spread_key, storage_key};
+use quorate_placement::{LabelSelector, WhenUnsatisfiable};
+use std::collections::BTreeSet;
+
+/// Up to this size, every worker node gets the room for all databases. Above it, only the nodes of separate pools do.
+const SMALL_DATABASES: u64 = 100 << 30;
+
+/// Spreads the pods that stay on a lost node over the failure domains, and gives large databases their own nodes.
+/// `manifest` has the imported workloads. Returns whether `portable` has changed.
+pub fn add_rules(manifest: &Manifest, portable: &mut PortableWorkloads, survive: Domain) -> bool {
+    let all = &manifest.spec.workloads;
+    let crowded = all.iter().filter(|it| {
+        has_bound_replicas(it) && it.needed_pods(all) > 0 && !is_even(manifest, it, survive)
+    });
+    let crowded: BTreeSet<_> = crowded.filter_map(object_key).collect();
+    portable.spread(&crowded, spread_key(manifest, survive));
+    let local = all.iter().filter(|it| has_local_volumes(manifest, it));
+    let bytes = local.filter_map(|it| it.data).map(|it| it.size.0);
+    // The disks of existing hosts are there already.
+    let mut pools = manifest.spec.node_pools.iter();
+    let is_separated = bytes.fold(0, u64::saturating_add) > SMALL_DATABASES
+        && pools.all(|it| it.hosts.is_empty())
+        && portable.separate_databases();
+    is_separated || !crowded.is_empty()
+}
+
+/// Whether a rule that the scheduler may not break spreads the pods evenly over the domains of a kind.
+fn is_even(manifest: &Manifest, workload: &Workload, domain: Domain) -> bool {
+    let pod = pod_template(manifest, workload);
+    let selects = |it: &Option<LabelSelector>| it.iter().any(|it| it.matches(&pod.labels));
+    let storage = manifest.spec.storage.as_ref();
+    let names_domain = |key: &str| {
+        key == spread_key(manifest, domain)
+            || storage
+                .is_some_and(|it| it.spread == domain && key == storage_key(it.engine, domain))
+    };
+    let mut terms = pod.pod_anti_affinity.required.iter();
+    terms.any(|it| {
+        selects(&it.selector) && (domain == Domain::Node || names_domain(&it.topology_key))
+    }) || pod.spread.iter().any(|it| {
+        it.when_unsatisfiable == WhenUnsatisfiable::DoNotSchedule
+            && it.max_skew == 1
+            && selects(&it.selector)
+            && names_domain(&it.topology_key)
+    })
+}
