@@ -147,3 +147,23 @@ fn what_is_no_object_is_not_quoted() {
         );
     }
 }
+
+#[test]
+fn no_break_space_is_named_with_its_line() {
+    for (text, line) in [
+        (
+            "apiVersion:\u{a0}v1\nkind: ConfigMap\nmetadata: {name: a}\n",
+            1,
+        ),
+        (
+            "apiVersion: v1\nkind:\u{a0}ConfigMap\nmetadata: {name: a}\n",
+            2,
+        ),
+    ] {
+        let error = objects(text.as_bytes()).unwrap_err().to_string();
+        let expected = format!("line {line}: this line has a no-break space");
+        assert!(error.starts_with(&expected), "{error}");
+    }
+    let in_a_value = "apiVersion: v1\nkind: ConfigMap\ndata: {a: \"b:\u{a0}c\"}\n";
+    assert!(objects(in_a_value.as_bytes()).is_ok());
+}

@@ -12,11 +12,20 @@ use std::collections::BTreeMap;
 /// What a value counts towards the size of an object, besides its text.
 const VALUE_BYTES: usize = 32;
 
+/// Text that is copied from a web page often has it in place of a space.
+const NO_BREAK_SPACE: char = '\u{a0}';
+
 pub(super) fn split(text: &mut Utf8Text<'_>, sink: PieceSink<'_>) -> Result<(), ReadError> {
     let (mut failure, has_ended) = (None, Cell::new(false));
+    let (mut next_line, mut suspects) = (1, Vec::new());
     let chunks = std::iter::from_fn(|| {
         let chunk = text.chunk().map_err(|error| failure = Some(error));
         let chunk = chunk.unwrap_or_default();
+        if chunk.contains(NO_BREAK_SPACE) {
+            let lines = (next_line..).zip(chunk.split('\n'));
+            suspects.extend(lines.filter(|it| lacks_space(it.1)).map(|it| it.0));
+        }
+        next_line += chunk.matches('\n').count();
         // troubleshoot.sh redacts values with a text that YAML takes for an alias.
         let characters: Vec<char> = chunk.replace(" ***HIDDEN***", " HIDDEN").chars().collect();
         let used = chunk.len();
@@ -32,7 +41,24 @@ pub(super) fn split(text: &mut Utf8Text<'_>, sink: PieceSink<'_>) -> Result<(), 
         size: 0,
     };
     let result = yaml.documents(sink);
+    let result = result.map_err(|error| blaming_no_break_space(error, &suspects));
     failure.map_or(result, Err)
+}
+
+/// Whether a line has a no-break space where YAML needs a space.
+fn lacks_space(line: &str) -> bool {
+    let before = line.split_once(NO_BREAK_SPACE).map(|it| it.0.trim());
+    before.is_some_and(|it| it.is_empty() || it == "-" || it.ends_with(':'))
+}
+
+/// YAML notices such a line there, or where the next key begins.
+fn blaming_no_break_space(error: ReadError, suspects: &[usize]) -> ReadError {
+    let (ReadError::Syntax { line, .. } | ReadError::CutOff { line }) = error else {
+        return error;
+    };
+    let what = "this line has a no-break space, which YAML does not treat as whitespace; replace it by an ordinary one";
+    let near = suspects.iter().find(|it| (**it..=**it + 1).contains(&line));
+    near.map_or(error, |it| ReadError::syntax(*it, what))
 }
 
 struct YamlEvents<'p, 'a> {
