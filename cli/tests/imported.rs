@@ -4,7 +4,7 @@ use std::fs;
 use tempfile::TempDir;
 
 const CLUSTER: &str = include_str!("../../scenarios/objects/cluster.yaml");
-const DATABASE: &str = "{ apiVersion: postgresql.cnpg.io/v1, kind: Cluster, metadata: { name: orders }, spec: { instances: 1 } }";
+const DATABASE: &str = "{ apiVersion: example.com/v1, kind: Database, metadata: { name: orders }, spec: { instances: 1 } }";
 const CHAOS: &str = "chaos shop.yaml --failure node-workers --seeds 1 --md md --junit junit --sarif sarif --json json";
 const ACCEPT: &str = "--baseline known.yaml --update-baseline --reason planned";
 

@@ -5,11 +5,13 @@
 
 mod admission;
 mod budgets;
+mod contradictions;
 mod daemon;
 mod entry;
 mod found;
 mod listeners;
 mod needs;
+mod postgres;
 mod routing;
 mod services;
 mod source;
@@ -25,6 +27,7 @@ use crate::InputFile;
 use crate::objects::Objects;
 use admission::ClusterWebhook;
 use found::{ImportFindings, entry_path, sources_path};
+use postgres::PostgresClusters;
 use quorate_manifest::diagnostic::{Finding, nearest};
 use quorate_manifest::manifest::{Manifest, Resources, Workload};
 use source::ImportSource;
@@ -49,22 +52,10 @@ pub fn import(manifest: &mut Manifest, files: &[ObjectFile<'_>]) -> Vec<Finding>
         !manifest.spec.workloads_from.is_empty() || manifest.spec.addons.is_empty();
     manifest.spec.workloads_from.clear();
     manifest.spec.addons.clear();
-    let mut objects = Objects::default();
-    for file in files {
-        let input = InputFile {
-            name: file.name,
-            namespace: file.namespace,
-            kind: None,
-        };
-        if let Err(error) = objects.read_file(&input, &mut { file.bytes }) {
-            let fix = match file.bytes.windows(2).any(|pair| pair == b"{{") {
-                true => "give the output of `helm template` instead of its templates",
-                false => "fix the file, or list only files that contain Kubernetes objects",
-            };
-            let message = format!("{}: {error}", file.name);
-            return vec![Finding::error("objects-unreadable", &sources_path(), message).fix(fix)];
-        }
-    }
+    let (objects, postgres) = match read(files) {
+        Ok(read) => read,
+        Err(finding) => return vec![*finding],
+    };
     let entries = manifest.spec.workloads.len();
     let sources = ImportSource::all(&objects, &manifest.spec.workloads);
     let webhooks = ClusterWebhook::all(&objects, &sources);
@@ -72,10 +63,12 @@ pub fn import(manifest: &mut Manifest, files: &[ObjectFile<'_>]) -> Vec<Finding>
         objects: &objects,
         sources: &sources,
         webhooks: &webhooks,
+        postgres: &postgres,
         templates: helm_templates(files),
     };
     let mut found = ImportFindings {
         objects: &objects,
+        descriptions: unknown::descriptions(manifest, &sources),
         findings: Vec::new(),
         unknown: Vec::new(),
     };
@@ -105,6 +98,30 @@ pub fn import(manifest: &mut Manifest, files: &[ObjectFile<'_>]) -> Vec<Finding>
     manifest.spec.unknown.extend(found.unknown);
     found.findings.extend(not_judged(manifest, entries));
     found.findings
+}
+
+fn read(files: &[ObjectFile<'_>]) -> Result<(Objects, PostgresClusters), Box<Finding>> {
+    let (mut objects, mut postgres) = (Objects::default(), PostgresClusters::default());
+    for file in files {
+        let input = InputFile {
+            name: file.name,
+            namespace: file.namespace,
+            kind: None,
+        };
+        let read = objects.read_file(&input, &mut { file.bytes });
+        let read = read.and_then(|()| postgres.take_from(&mut objects, file.bytes, file.namespace));
+        if let Err(error) = read {
+            let fix = match file.bytes.windows(2).any(|pair| pair == b"{{") {
+                true => "give the output of `helm template` instead of its templates",
+                false => "fix the file, or list only files that contain Kubernetes objects",
+            };
+            let message = format!("{}: {error}", file.name);
+            return Err(Box::new(
+                Finding::error("objects-unreadable", &sources_path(), message).fix(fix),
+            ));
+        }
+    }
+    Ok((objects, postgres))
 }
 
 /// `helm template` begins each document with a comment that names its template.
@@ -160,6 +177,7 @@ fn add_workloads(
     let entries = manifest.spec.workloads.len();
     for source in sources {
         let mut workload = workload::of(manifest, input, source);
+        (input.postgres).complete(&mut workload, manifest, source, sources);
         let mut is_needed = source.is_running();
         if source.is_daemon_set() {
             let pod = Arc::new(objects.resolve(&source.controller.pod).template);

@@ -1,5 +1,6 @@
 //! Collects the findings of an import, and among them the input that is not understood.
 
+use crate::metadata::Name;
 use crate::objects::Objects;
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::UnknownInput;
@@ -29,11 +30,23 @@ pub(super) fn warning(code: &'static str, message: String) -> Finding {
 
 pub(super) struct ImportFindings<'a> {
     pub(super) objects: &'a Objects,
+    /// The names of the entries of `workloads` that stand for the pods of an operator.
+    pub(super) descriptions: Vec<String>,
     pub(super) findings: Vec<Finding>,
     pub(super) unknown: Vec<UnknownInput>,
 }
 
+/// Whether an entry of `workloads` is named after this object.
+pub(super) fn is_named_after(entry: &str, name: &Name) -> bool {
+    entry == name.name || entry == format!("{}-{}", name.namespace, name.name)
+}
+
 impl ImportFindings<'_> {
+    /// Whether an entry of `workloads` stands for the pods of the object with this name.
+    pub(super) fn is_described(&self, name: &Name) -> bool {
+        self.descriptions.iter().any(|it| is_named_after(it, name))
+    }
+
     /// Adds a finding about the object at this line, and names its file.
     pub(super) fn at(&mut self, line: usize, mut finding: Finding) {
         if let Some((file, line)) = self.objects.place(line).filter(|_| line > 0) {

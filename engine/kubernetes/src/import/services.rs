@@ -2,7 +2,6 @@
 
 use super::found::{ImportFindings, warning};
 use super::source::{ImportSource, is_reserved};
-use super::unknown::is_described;
 use crate::metadata::{Name, OwnerKind};
 use crate::service::Service;
 use crate::software::is_role_label;
@@ -58,14 +57,11 @@ pub(super) fn resolve(
     found: &mut ImportFindings<'_>,
 ) {
     let objects = found.objects;
-    let mut backends = BTreeMap::<&str, Vec<String>>::new();
+    let mut backends = BTreeMap::<String, Vec<String>>::new();
     for (name, service) in objects.services.iter().filter(|it| it.1.selector.is_some()) {
         let selected = sources.iter().filter(|it| is_backend(it, name, service));
         let selected: Vec<_> = selected.map(|it| it.workload.clone()).collect();
-        if selected.is_empty()
-            && !is_described(manifest, name)
-            && !selects_kubernetes(name, service)
-        {
+        if selected.is_empty() && !found.is_described(name) && !selects_kubernetes(name, service) {
             let message = format!("the Service {name} does not select the pods of any workload");
             let fix = "compare its selector with the labels of the pods; if an operator creates the \
                  pods, describe them in `workloads`, under the name of the Service";
@@ -74,11 +70,21 @@ pub(super) fn resolve(
                 warning("service-without-pods", message).fix(fix),
             );
         }
-        backends.entry(&name.name).or_default().extend(selected);
+        backends
+            .entry(name.name.clone())
+            .or_default()
+            .extend(selected);
     }
     for source in sources.iter().filter(|it| is_reserved(&it.name.name)) {
         let own = || vec![source.workload.clone()];
-        backends.entry(&source.name.name).or_insert_with(own);
+        backends.entry(source.name.name.clone()).or_insert_with(own);
+    }
+    for source in sources.iter().filter(|it| it.is_postgres()) {
+        // The Services that the operator creates.
+        for suffix in ["rw", "ro", "r"] {
+            let service = backends.entry(format!("{}-{suffix}", source.name.name));
+            service.or_default().push(source.workload.clone());
+        }
     }
     let workloads = &mut manifest.spec.workloads;
     let names: Vec<_> = workloads.iter().map(|it| it.name.clone()).collect();

@@ -1,11 +1,12 @@
 //! The controllers that become workloads, with their names and replicas.
 
+use super::postgres::postgres_kind;
 use crate::controller::{Autoscaler, Controller};
 use crate::metadata::{Name, OwnerKind, OwnerReference};
 use crate::objects::Objects;
 use quorate_manifest::manifest::{Workload, WorkloadNeed};
 use quorate_placement::LabelSelector;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The longest name of a workload.
 const NAME_MAX: usize = 63;
@@ -38,7 +39,7 @@ impl<'a> ImportSource<'a> {
             replicas: controller.replicas,
         });
         let mut sources: Vec<_> = sources.collect();
-        name_workloads(&mut sources);
+        name_workloads(&mut sources, entries);
         for source in &mut sources {
             source.entry = entries.iter().position(|entry| {
                 entry.name == source.workload
@@ -68,6 +69,11 @@ impl<'a> ImportSource<'a> {
 
     pub(super) fn is_job(&self) -> bool {
         matches!(self.kind, OwnerKind::Job | OwnerKind::CronJob)
+    }
+
+    /// Whether it is a Cluster of CloudNativePG.
+    pub(super) fn is_postgres(&self) -> bool {
+        *self.kind == postgres_kind()
     }
 
     pub(super) fn is_daemon_set(&self) -> bool {
@@ -113,8 +119,9 @@ pub(super) fn is_referenced(objects: &Objects, kind: &OwnerKind, name: &Name) ->
 }
 
 /// Each gets its own name; with its namespace and then its kind in front, as far as others have the same.
-/// `api` and `etcd` are parts of the cluster.
-fn name_workloads(sources: &mut [ImportSource<'_>]) {
+/// `api` and `etcd` are parts of the cluster. A Cluster of CloudNativePG changes the name of no other workload, and
+/// takes that of an entry that describes it.
+fn name_workloads(sources: &mut [ImportSource<'_>], entries: &[Workload]) {
     let choices = |it: &ImportSource<'_>| {
         let (Name { namespace, name }, kind) = (it.name, it.kind);
         let all = [
@@ -131,14 +138,27 @@ fn name_workloads(sources: &mut [ImportSource<'_>]) {
                 .to_owned()
         })
     };
-    let mut uses = BTreeMap::<String, usize>::new();
-    for name in sources.iter().flat_map(choices) {
-        *uses.entry(name).or_default() += 1;
-    }
-    for source in sources {
-        let [own, longer, longest] = choices(source);
-        let is_free = |name: &String| uses[name] == 1 && !is_reserved(name);
-        source.workload = [own, longer].into_iter().find(is_free).unwrap_or(longest);
+    let mut taken = BTreeSet::new();
+    for is_postgres in [false, true] {
+        let mut uses = BTreeMap::<String, usize>::new();
+        let counted = sources.iter().filter(|it| is_postgres || !it.is_postgres());
+        for name in counted.flat_map(choices) {
+            *uses.entry(name).or_default() += 1;
+        }
+        for source in sources
+            .iter_mut()
+            .filter(|it| it.is_postgres() == is_postgres)
+        {
+            let [own, longer, longest] = choices(source);
+            let usable = [own, longer].into_iter();
+            let usable = usable.filter(|name| !is_reserved(name) && !taken.contains(name));
+            let has_entry =
+                |name: &String| is_postgres && entries.iter().any(|it| it.name == *name);
+            let described = usable.clone().find(has_entry);
+            let unique = usable.clone().find(|name| uses[name] == 1);
+            source.workload = described.or(unique).unwrap_or(longest);
+            taken.insert(source.workload.clone());
+        }
     }
 }
 

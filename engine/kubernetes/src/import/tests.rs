@@ -1,6 +1,7 @@
 //! Objects become workloads.
 
 mod charts;
+mod postgres;
 mod routing;
 
 use super::*;

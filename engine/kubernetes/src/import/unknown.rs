@@ -1,11 +1,13 @@
 //! Names the objects that no workload accounts for.
 
-use super::found::{ImportFindings, warning};
+use super::found::{ImportFindings, is_named_after, warning};
 use super::source::{ImportSource, has_controller, is_referenced};
+use crate::custom::CustomResource;
 use crate::metadata::Name;
 use crate::{Unknown, UnknownReason};
 use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::Manifest;
+use quorate_manifest::text::count_text;
 
 const DESCRIBE: &str = "describe its pods in `workloads`, under the name of the object";
 
@@ -13,14 +15,16 @@ pub(super) fn not_understood(message: String, fix: &str) -> Finding {
     warning("input-not-understood", message).fix(fix)
 }
 
-/// Whether an entry of `workloads` stands for the pods of the object with this name.
-pub(super) fn is_described(manifest: &Manifest, name: &Name) -> bool {
-    let mut entries = manifest
-        .spec
-        .workloads
-        .iter()
-        .filter(|it| it.object.is_none());
-    entries.any(|it| it.name == name.name || it.name == format!("{}-{}", name.namespace, name.name))
+/// The names of the entries of `workloads` that belong to no built-in controller.
+pub(super) fn descriptions(manifest: &Manifest, sources: &[ImportSource<'_>]) -> Vec<String> {
+    let has_controller = |at| {
+        sources
+            .iter()
+            .any(|it| it.entry == Some(at) && !it.is_postgres())
+    };
+    let entries = manifest.spec.workloads.iter().enumerate();
+    let described = entries.filter(|(at, it)| it.object.is_none() && !has_controller(*at));
+    described.map(|(_, it)| it.name.clone()).collect()
 }
 
 pub(super) fn validate(
@@ -46,27 +50,21 @@ pub(super) fn validate(
         input.affects_verdict =
             unknown.changes_verdict || unknown.reason == UnknownReason::EmptyFile;
     }
-    uncounted_pods(manifest, found);
-    missing_targets(manifest, sources, found);
+    uncounted_pods(found);
+    missing_targets(sources, found);
 }
 
 /// An object that has replicas or storage is named by itself, so that a baseline accepts no second database.
 fn custom_resources(manifest: &Manifest, unknown: &Unknown, found: &mut ImportFindings<'_>) {
     let (objects, kind) = (found.objects, &unknown.subject);
-    let open = objects.custom.iter().filter(|((its_kind, name), _)| {
-        its_kind.to_string() == *kind && !is_described(manifest, name)
-    });
-    let (sized, others): (Vec<_>, Vec<_>) =
-        open.partition(|(_, it)| it.replicas.is_some() || it.storage.is_some());
+    let all = objects.custom.iter();
+    let all = all.filter(|((its_kind, _), _)| its_kind.to_string() == *kind);
+    let (sized, mut others): (Vec<_>, Vec<_>) =
+        all.partition(|(_, it)| it.replicas.is_some() || it.storage.is_some());
     for ((_, name), object) in sized {
-        let message =
-            format!("the pods that an operator creates for the {kind} {name} are not simulated");
-        found.doubt(
-            format!("custom-resource/{kind} {name}"),
-            object.line,
-            not_understood(message, DESCRIBE),
-        );
+        sized_resource(manifest, &format!("{kind} {name}"), name, object, found);
     }
+    others.retain(|((_, name), _)| !found.is_described(name));
     if let [((_, name), first), more @ ..] = others.as_slice() {
         let more = match more.len() {
             0 => String::new(),
@@ -85,11 +83,44 @@ fn custom_resources(manifest: &Manifest, unknown: &Unknown, found: &mut ImportFi
     }
 }
 
-fn uncounted_pods(manifest: &Manifest, found: &mut ImportFindings<'_>) {
+/// Only its operator knows what the object's number means, so neither it nor the description decides.
+fn sized_resource(
+    manifest: &Manifest,
+    title: &str,
+    name: &Name,
+    object: &CustomResource,
+    found: &mut ImportFindings<'_>,
+) {
+    let mut entries = manifest.spec.workloads.iter();
+    let Some(entry) = entries.find(|it| it.object.is_none() && is_named_after(&it.name, name))
+    else {
+        let message =
+            format!("the pods that an operator creates for the {title} are not simulated");
+        let finding = not_understood(message, DESCRIBE);
+        found.doubt(format!("custom-resource/{title}"), object.line, finding);
+        return;
+    };
+    if let Some(replicas) = object.replicas.filter(|it| *it != entry.replicas) {
+        let message = format!(
+            "`{}` is described with {}, but the {title} asks for {replicas}",
+            entry.name,
+            count_text(entry.replicas as usize, "replica")
+        );
+        let fix = format!(
+            "set `replicas: {replicas}` in `workloads`; if that is not its number of pods, accept \
+             this in the baseline of `quorate chaos`"
+        );
+        // A baseline accepts only this pair of numbers.
+        let key = format!("replicas/{title} {replicas} as {}", entry.replicas);
+        found.doubt(key, object.line, not_understood(message, &fix));
+    }
+}
+
+fn uncounted_pods(found: &mut ImportFindings<'_>) {
     let objects = found.objects;
     for (name, pod) in &objects.pods {
         let is_counted =
-            has_controller(objects, name, pod.owner.as_ref()) || is_described(manifest, name);
+            has_controller(objects, name, pod.owner.as_ref()) || found.is_described(name);
         if !is_counted && !pod.spec.annotations.contains_key("helm.sh/hook") {
             let message =
                 format!("the Pod {name} has no controller in the files, and is not simulated");
@@ -111,11 +142,7 @@ fn uncounted_pods(manifest: &Manifest, found: &mut ImportFindings<'_>) {
     }
 }
 
-fn missing_targets(
-    manifest: &Manifest,
-    sources: &[ImportSource<'_>],
-    found: &mut ImportFindings<'_>,
-) {
+fn missing_targets(sources: &[ImportSource<'_>], found: &mut ImportFindings<'_>) {
     let objects = found.objects;
     let finding = |message: String| {
         warning("object-without-target", message)
@@ -126,7 +153,7 @@ fn missing_targets(
         let selects = sources
             .iter()
             .any(|it| it.is_selected(name, budget.selector.as_ref()));
-        if !selects && !is_described(manifest, name) {
+        if !selects && !found.is_described(name) {
             let message =
                 format!("the PodDisruptionBudget {name} does not select the pods of any workload");
             found.doubt(format!("budget/{name}"), budget.line, finding(message));
@@ -138,7 +165,7 @@ fn missing_targets(
             name.sibling(&autoscaler.target.name),
         );
         if !sources.iter().any(|it| it.is_scaled_by(name, autoscaler))
-            && !is_described(manifest, &target)
+            && !found.is_described(&target)
         {
             let message = format!(
                 "the autoscaler {name} scales the {kind} {target}, which is not a workload in the files"

@@ -2,6 +2,7 @@
 
 use super::admission::ClusterWebhook;
 use super::budgets::SourceBudget;
+use super::postgres::PostgresClusters;
 use super::source::ImportSource;
 use super::{needs, routing, volumes};
 use crate::objects::Objects;
@@ -23,6 +24,7 @@ pub(super) struct WorkloadInput<'a> {
     pub(super) objects: &'a Objects,
     pub(super) sources: &'a [ImportSource<'a>],
     pub(super) webhooks: &'a [ClusterWebhook<'a>],
+    pub(super) postgres: &'a PostgresClusters,
     /// Helm's template of each document, by the file and the line at which the document begins.
     pub(super) templates: BTreeMap<(&'a str, usize), Option<String>>,
 }

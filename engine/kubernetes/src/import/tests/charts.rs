@@ -150,14 +150,7 @@ fn webhook_is_a_dependency_or_is_named_as_unknown() {
 
 #[test]
 fn pods_that_are_not_simulated_are_named_unless_an_entry_describes_them() {
-    let database = |name| {
-        object(
-            "postgresql.cnpg.io/v1",
-            "Cluster",
-            name,
-            &json!({"instances": 1}),
-        )
-    };
+    let database = |name| object("example.com/v1", "Database", name, &json!({"instances": 2}));
     let mut test = object("v1", "Pod", "test", &json!({}));
     test["metadata"]["annotations"] = json!({"helm.sh/hook": "test"});
     let on_host = json!({"containers": [{"name": "c", "volumeMounts": [{"name": "v", "mountPath": "/data"}]}],
@@ -165,16 +158,21 @@ fn pods_that_are_not_simulated_are_named_unless_an_entry_describes_them() {
     let objects = [
         database("a"),
         database("b"),
+        database("c"),
         test,
         object("v1", "Pod", "bare", &json!({})),
         controller("Deployment", "files", &json!({}), &on_host),
     ];
-    let (manifest, _) = imported(&json!([{"name": "b", "replicas": 2}]), &objects);
+    let (manifest, _) = imported(
+        &json!([{"name": "b", "replicas": 2}, {"name": "c", "replicas": 3}]),
+        &objects,
+    );
     assert_eq!(
         keys(&manifest),
         [
             "workload/files",
-            "custom-resource/Cluster.postgresql.cnpg.io default/a",
+            "custom-resource/Database.example.com default/a",
+            "replicas/Database.example.com default/c 2 as 3",
             "pod/default/bare"
         ]
     );

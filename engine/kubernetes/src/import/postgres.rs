@@ -1,0 +1,155 @@
+//! A Cluster of CloudNativePG as a database: how it replicates, how soon it fails over, and how many pods it needs.
+
+mod reading;
+mod spec;
+
+use super::source::ImportSource;
+use crate::metadata::{Name, OwnerKind};
+use crate::software::{Declared, recognize, traits};
+use quorate_manifest::manifest::{
+    BudgetRule, Manifest, PodAmount, PodsNeeded, Replication, Workload, WorkloadBudget,
+};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
+use quorate_model::call::FAST_FAILOVER;
+use quorate_rules::Timers;
+use spec::{ClusterSpec, Commit};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// The lag of asynchronous standbys, unless the manifest has one. No object shows it.
+const ASSUMED_LAG: Span = Span::from_secs(1);
+/// With fast failover: until the witnesses mark a lost primary as not ready, and from then until writes work again.
+const FAST_NOTICE: Span = Span::from_secs(3);
+const FAST_PROMOTION: Span = Span::from_secs(14);
+
+/// The specs of the Clusters in the files.
+#[derive(Default)]
+pub(super) struct PostgresClusters(BTreeMap<Name, ClusterSpec>);
+
+pub(super) fn postgres_kind() -> OwnerKind {
+    OwnerKind::of("postgresql.cnpg.io/v1", "Cluster")
+}
+
+impl PostgresClusters {
+    /// Adds what a Cluster says beyond its pods and claims. Leaves the workloads of other sources as they are.
+    pub(super) fn complete(
+        &self,
+        workload: &mut Workload,
+        manifest: &Manifest,
+        source: &ImportSource<'_>,
+        sources: &[ImportSource<'_>],
+    ) {
+        let Some(spec) = self.0.get(source.name).filter(|_| source.is_postgres()) else {
+            return;
+        };
+        let (instances, needed) = (workload.replicas, workload.needed_pods(&[]));
+        if let Some(data) = workload.data.as_mut().filter(|_| instances > 1) {
+            let entry = source.entry.map(|at| &manifest.spec.workloads[at]);
+            let named = entry.and_then(|it| it.operator.clone());
+            workload.operator = named.or_else(|| operator_of(source, sources));
+            let described = entry.and_then(|it| it.data?.replication);
+            let has_operator = workload.operator.is_some();
+            data.replication = Some(replication(manifest, source, spec, described, has_operator));
+        }
+        let Some(object) = workload.object.as_mut().map(Arc::make_mut) else {
+            return;
+        };
+        match spec.commit() {
+            Commit::Standbys(number) if number >= instances => {
+                let rule = "its commits wait for more standbys than it has";
+                object.unknown_rule.get_or_insert_with(|| rule.to_owned());
+            }
+            Commit::Standbys(number) if number >= needed => {
+                object.needs = Some(PodsNeeded::Count(number + 1));
+            }
+            Commit::Standbys(_) | Commit::ReadyStandbys | Commit::Asynchronous => {}
+        }
+        if spec.enable_pdb != Some(false) {
+            object.budget = instances.saturating_sub(1).max(1);
+            object.budgets = vec![budget(source.name, instances)];
+        }
+    }
+}
+
+/// The workload of CloudNativePG's operator, if the files have it.
+fn operator_of(source: &ImportSource<'_>, sources: &[ImportSource<'_>]) -> Option<String> {
+    let software = recognize(Some(source.kind), &source.controller.pod).next()?;
+    let mut deployments = sources
+        .iter()
+        .filter(|it| *it.kind == OwnerKind::Deployment && it.is_running());
+    let operator = deployments.find(|it| software.is_operator(&it.name.name, &it.controller.pod));
+    operator.map(|it| it.workload.clone())
+}
+
+/// Takes from `described` only the times that the object leaves open.
+fn replication(
+    manifest: &Manifest,
+    source: &ImportSource<'_>,
+    spec: &ClusterSpec,
+    described: Option<Replication>,
+    has_operator: bool,
+) -> Replication {
+    let labels = &source.controller.pod.template.labels;
+    let has_label = labels.get(FAST_FAILOVER).is_some_and(|it| it == "true");
+    let claims_label = described.is_some_and(|it| it.fast_failover);
+    let delay = Span::from_secs(spec.failover_delay.into());
+    let failover = match described.filter(|_| has_label || !claims_label) {
+        Some(described) => described.failover.0.max(delay),
+        None => usual_failover(manifest, source, has_label, has_operator) + delay,
+    };
+    let lag = described.map(|it| it.lag.0).filter(|it| *it > Span::ZERO);
+    Replication {
+        lag: Duration(match spec.commit() {
+            Commit::Asynchronous => lag.unwrap_or(ASSUMED_LAG),
+            Commit::ReadyStandbys | Commit::Standbys(_) => Span::ZERO,
+        }),
+        failover: Duration(failover),
+        fast_failover: has_label && (has_operator || claims_label),
+        operator_lease: described.and_then(|it| it.operator_lease),
+    }
+}
+
+/// With an operator, the simulation adds the time until the primary is not ready. Without one, this time includes it.
+fn usual_failover(
+    manifest: &Manifest,
+    source: &ImportSource<'_>,
+    has_label: bool,
+    has_operator: bool,
+) -> Span {
+    let controller = source.controller;
+    let is_fast = has_label && manifest.spec.failover.is_some_and(|it| it.endpoints);
+    let annotated =
+        Declared::of(&controller.annotations).or(&Declared::of(&controller.pod.annotations));
+    let promotion = match is_fast {
+        true => annotated.failover.unwrap_or(FAST_PROMOTION),
+        false => traits(source.kind, controller)
+            .failover
+            .unwrap_or(Span::ZERO),
+    };
+    let timers = manifest.spec.kubernetes.as_ref().map(Timers::of);
+    match (has_operator, is_fast) {
+        (true, _) => promotion,
+        (false, true) => FAST_NOTICE + promotion,
+        (false, false) => timers.unwrap_or_default().noticed() + promotion,
+    }
+}
+
+/// The effect of the operator's budgets: one instance goes at a time, and a primary only after a switchover.
+fn budget(name: &Name, instances: u32) -> WorkloadBudget {
+    let (name, rule) = match instances {
+        0 | 1 => (
+            format!("{name}-primary"),
+            BudgetRule::MinAvailable(PodAmount::Count(1)),
+        ),
+        _ => (
+            name.to_string(),
+            BudgetRule::MaxUnavailable(PodAmount::Count(1)),
+        ),
+    };
+    WorkloadBudget {
+        name,
+        rule,
+        always_evicts_unhealthy: false,
+    }
+}

@@ -1,0 +1,78 @@
+//! Turns the Clusters of CloudNativePG from custom resources into controllers. Dumps need none of this: they have
+//! the pods.
+
+use super::spec::ClusterSpec;
+use super::{PostgresClusters, postgres_kind};
+use crate::classification::filter;
+use crate::cloudnative_pg::SUSPENSIONS;
+use crate::controller::Controller;
+use crate::cursor::text_at;
+use crate::error::ReadError;
+use crate::kind::Kind;
+use crate::metadata::{Name, Object, OwnerKind};
+use crate::objects::Objects;
+use crate::stream::{RawObject, each_object};
+use crate::unknown::{Unknown, UnknownReason};
+use serde_json::{Value, json};
+use std::sync::Arc;
+
+impl PostgresClusters {
+    /// Takes the Clusters of the file that `objects` has read last. `namespace` is that of objects without one.
+    pub(in crate::import) fn take_from(
+        &mut self,
+        objects: &mut Objects,
+        mut bytes: &[u8],
+        namespace: Option<&str>,
+    ) -> Result<(), ReadError> {
+        let kind = postgres_kind();
+        if objects.custom.keys().all(|it| it.0 != kind) {
+            return Ok(());
+        }
+        let guess = |json: &[u8]| Kind::guess(json, None);
+        each_object(&mut bytes, &guess, &mut |raw| {
+            if OwnerKind::of(raw.api_version, raw.kind) != kind {
+                return Ok(());
+            }
+            let (name, mut controller, spec) = read(raw, namespace)?;
+            let key = (kind.clone(), name.clone());
+            controller.line = objects.custom.get(&key).map_or(0, |it| it.line);
+            if self.0.get(&name).is_some_and(|known| *known != spec) {
+                objects.note(Unknown {
+                    line: controller.line,
+                    ..Unknown::new(UnknownReason::Duplicate, &format!("{kind} {name}"), "")
+                });
+            }
+            self.0.insert(name, spec);
+            objects.controllers.insert(key, controller);
+            Ok(())
+        })?;
+        objects.custom.retain(|key, _| key.0 != kind);
+        Ok(())
+    }
+}
+
+fn read(
+    raw: &RawObject<'_>,
+    namespace: Option<&str>,
+) -> Result<(Name, Controller, ClusterSpec), ReadError> {
+    let filtered = filter(raw, "PostgresCluster")?;
+    let Object { metadata, spec, .. }: Object<ClusterSpec> = raw.with(&filtered.json).parse()?;
+    let name = metadata.name().name;
+    let own = text_at(raw.json, &["metadata", "namespace"]);
+    let metadata = json!({
+        "name": name,
+        "namespace": own.as_deref().or(namespace),
+        "labels": metadata.labels,
+        "annotations": metadata.annotations,
+    });
+    let object: Value = json!({"metadata": metadata, "spec": spec.as_stateful_set(&name)});
+    let text = object.to_string();
+    let (name, mut controller) = Controller::read(&raw.with(text.as_bytes()), &filtered.unknown)?;
+    for (key, harmless) in SUSPENSIONS {
+        if text_at(raw.json, &["metadata", "annotations", key]).is_some_and(|it| it != harmless) {
+            let rules = &mut Arc::make_mut(&mut controller.pod).unknown_rules;
+            rules.push(format!("it has the annotation `{key}`"));
+        }
+    }
+    Ok((name, controller, spec))
+}
