@@ -1,5 +1,6 @@
 //! PodDisruptionBudgets that let no drain finish.
 
+use super::replication::CLOUDNATIVE_PG;
 use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::Workload;
@@ -42,7 +43,10 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             found.push(
                 Finding::warning("budget-blocks-drains", &path, message)
                     .why(STUCK)
-                    .fix("set `maxUnavailable: 1` in its place"),
+                    .fix(match workload.is_object(CLOUDNATIVE_PG) {
+                        true => "set `instances` to 2 or more, or `enablePDB: false`",
+                        false => "set `maxUnavailable: 1` in its place",
+                    }),
             );
         }
     }

@@ -64,6 +64,8 @@ mod workloads;
 
 pub use failover::{MOST_FAILOVER_MACHINES, failover_hint, volumes_hint};
 pub use locality::locality_hint;
+pub use machine_types::ASSUMED_CAPACITY;
+pub use replication::CLOUDNATIVE_PG;
 
 use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::Manifest;
@@ -120,6 +122,7 @@ pub const CODES: &[&str] = &[
     "unknown-machine-type",
     "machine-type-in-capitals",
     "machine-type-retired",
+    "machine-type-not-in-region",
     "capacity-unknown",
     // pools
     "no-control-plane",

@@ -2,7 +2,7 @@
 //!
 //! A type that is not in the catalogue may still exist, so it gives a warning and never an error.
 
-use super::view::{ManifestView, suggest_name, with_paths};
+use super::view::{ManifestView, join_with_and, suggest_name, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{NodePool, ProviderKind, Role};
 use quorate_model::catalog;
@@ -14,6 +14,12 @@ const PARTLY_LISTED: [ProviderKind; 4] = [
     ProviderKind::Oci,
     ProviderKind::Verda,
 ];
+
+/// What simulations and reports take a node of unknown size to have.
+pub const ASSUMED_CAPACITY: &str = "2 CPUs and 4Gi of memory";
+
+/// The families that Hetzner sells only in these regions.
+const HETZNER_EUROPE: ([&str; 2], [&str; 3]) = (["cax", "cx"], ["fsn1", "hel1", "nbg1"]);
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, pool) in view.pools() {
@@ -51,6 +57,7 @@ fn named(path: &Path, pool: &NodePool, kind: ProviderKind, name: &str, found: &m
                     .fix(format!("write `{same}`")),
             );
         }
+        found.extend(sold_elsewhere(path, kind, same, region));
         return;
     }
     if kind == ProviderKind::Oci && name.contains(".Flex") && catalog::machine(kind, name).is_none()
@@ -86,6 +93,19 @@ fn named(path: &Path, pool: &NodePool, kind: ProviderKind, name: &str, found: &m
     );
 }
 
+fn sold_elsewhere(path: &Path, kind: ProviderKind, name: &str, region: &str) -> Option<Finding> {
+    let (families, regions) = HETZNER_EUROPE;
+    let region = catalog::region(kind, region)?.name;
+    let is_limited = kind == ProviderKind::Hetzner && families.contains(&family(name));
+    (is_limited && !regions.contains(&region)).then(|| {
+        let regions = join_with_and(regions);
+        let message = format!("`{name}` is sold in {regions}, but not in {region}");
+        Finding::warning("machine-type-not-in-region", path, message)
+            .why("creating machines may fail")
+            .fix("use one of these regions, or a type of the family `cpx` or `ccx`")
+    })
+}
+
 /// The letters that a name begins with: `cx23` and `cax21` have different processors.
 fn family(name: &str) -> &str {
     let end = name.find(|c: char| c.is_ascii_digit());
@@ -108,7 +128,7 @@ fn capacity(
         );
         found.push(
             Finding::note("capacity-unknown", path, message)
-                .why("Quorate cannot check whether workloads fit")
+                .why(format!("`check` cannot tell whether workloads fit, and simulations and reports assume {ASSUMED_CAPACITY}"))
                 .fix("add `capacity: { cpu: 4, memory: 8Gi }`"),
         );
     }
@@ -133,6 +153,12 @@ pub(crate) mod tests {
             case("machine-type-retired", control, json!("cx21")).with_warning(),
             case("machine-type-retired", control, json!("cpx31")).with_warning(),
             case(
+                "machine-type-not-in-region",
+                "/spec/nodePools/6/region",
+                json!("hil"),
+            )
+            .with_warning(),
+            case(
                 "capacity-unknown",
                 "/spec/nodePools/3/capacity",
                 Value::Null,
@@ -143,6 +169,18 @@ pub(crate) mod tests {
     #[test]
     fn machine_type_rules_report_their_codes() {
         assert_codes(cases());
+    }
+
+    #[test]
+    fn assumed_capacity_is_that_of_the_scheduler() {
+        use quorate_model::scheduling::allocatable;
+        let manifest = shipped_manifest("three-clouds.yaml");
+        let words: Vec<&str> = super::ASSUMED_CAPACITY.split(' ').collect();
+        let said = serde_json::from_value(json!({"cpu": words[0], "memory": words[3]})).unwrap();
+        assert_eq!(
+            allocatable(&manifest, None),
+            allocatable(&manifest, Some(said))
+        );
     }
 
     #[test]

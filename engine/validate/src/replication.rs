@@ -5,6 +5,9 @@ use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::Workload;
 
+/// The kind of the only object that shows how its database replicates.
+pub const CLOUDNATIVE_PG: &str = "Cluster.postgresql.cnpg.io";
+
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let resilience = &view.spec.resilience;
     for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
@@ -42,10 +45,14 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         {
             let lag = replication.lag;
             let message = format!("replicas of `{name}` are {lag} behind, and the RPO is {rpo}");
+            let lower = match workload.is_object(CLOUDNATIVE_PG) {
+                true => "set `postgresql.synchronous` in its object",
+                false => "lower lag",
+            };
             found.push(
                 Finding::error("replication-exceeds-rpo", &path.field("lag"), message)
                     .why("acknowledged writes from this period are lost if the primary fails")
-                    .fix(format!("set resilience.rpo to `{lag}`, or lower lag")),
+                    .fix(format!("set resilience.rpo to `{lag}`, or {lower}")),
             );
         }
         if let Some(rto) = resilience.rto

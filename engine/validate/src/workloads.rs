@@ -16,7 +16,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         let size = workload.data.map_or(1, |data| data.size.0);
         super::pools::require_positive(
             &path.field("data").field("size"),
-            "the data set has size 0",
+            "the size of the data set is missing or 0",
             size,
             found,
         );

@@ -3,6 +3,7 @@
 use crate::view::{ManifestView, domain_name, error_or_warning, with_paths};
 use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::{Domain, Spread, WhenUnsatisfiable, Workload};
+use quorate_model::scheduling::spread_key;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let storage = view.spec.storage.as_ref();
@@ -50,10 +51,18 @@ fn databases(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         let (name, what) = (&workload.name, domain_name(domain));
         let message =
             format!("all pods of `{name}` may be in one {what}, with all replicas of its data");
+        let fix = match workload.object {
+            None => format!("give it `spread: {{ across: {what} }}`"),
+            Some(_) => format!(
+                "give its object a topology spread constraint with `topologyKey: {}`, `maxSkew: 1` \
+                 and `whenUnsatisfiable: DoNotSchedule`",
+                spread_key(view.manifest, domain)
+            ),
+        };
         found.push(
             Finding::warning("database-not-spread", &path, message)
                 .why("each pod's volume exists only where the pod first ran")
-                .fix(format!("give it `spread: {{ across: {what} }}`")),
+                .fix(fix),
         );
     }
 }

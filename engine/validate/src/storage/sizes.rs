@@ -3,12 +3,14 @@
 //! Adds up sizes and places nothing: what is refused cannot fit, what is accepted may not fit.
 
 use super::is_too_few;
-use crate::view::{ManifestView, domain_name, error_or_warning, with_paths};
+use crate::view::{ManifestView, domain_name, error_or_warning, join_with_and, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{
     DiskRoom, Domain, NodePool, StorageEngine, Workload, replicas_fit,
 };
 use quorate_manifest::units::Bytes;
+use quorate_model::scheduling::{NodeSite, pod_template, pool_node};
+use quorate_placement::Cluster;
 use std::collections::BTreeMap;
 
 const FIX: &str = "give worker nodes larger `disks` (at AWS, Azure, Google Cloud, Hetzner and \
@@ -56,7 +58,10 @@ fn one_volume(view: ManifestView<'_>, path: &Path, workload: &Workload) -> Optio
         let finding = Finding::warning("volume-exceeds-disks", &path, message)
             .why("without `storage` a volume is on one disk of its pod's node")
             .fix(FIX);
-        return (fitting < pods.min(workers)).then_some(finding);
+        return match fitting < pods.min(workers) {
+            true => Some(finding),
+            false => spread_onto_small_disks(view, &path, workload, size),
+        };
     };
     let hard = is_too_few(view, storage, workload, places(DiskRoom::at_most));
     let message = format!(
@@ -68,6 +73,57 @@ fn one_volume(view: ManifestView<'_>, path: &Path, workload: &Workload) -> Optio
         .why("Longhorn puts each replica on one disk: the first of `disks`, or else the boot disk")
         .fix(FIX);
     (fitting < copies).then_some(finding)
+}
+
+/// The scheduler does not know the sizes of disks, so a spread also puts pods where no disk is large enough.
+fn spread_onto_small_disks(
+    view: ManifestView<'_>,
+    path: &Path,
+    workload: &Workload,
+    size: Bytes,
+) -> Option<Finding> {
+    let spread = workload.spread?;
+    let fits = |pool: &&NodePool| {
+        view.spec
+            .volume_room(pool)
+            .bytes()
+            .is_none_or(|it| it >= size.0)
+    };
+    view.pools_storing().find(|it| !fits(it))?;
+    let pools = eligible_pools(view, workload);
+    let all = view.place_count(pools.iter().copied(), spread.across);
+    let fitting = view.place_count(pools.iter().copied().filter(fits), spread.across);
+    let most = fitting.saturating_mul(spread.max_skew.into());
+    (fitting < all && u64::from(workload.replicas) > most).then(|| {
+        let message = format!(
+            "each pod of `{}` has a volume of {size}, but only {fitting} of the {all} {}s over which \
+             they are spread can store one",
+            workload.name,
+            domain_name(spread.across)
+        );
+        let small = pools.iter().filter(|it| !fits(it)).map(|it| &it.name);
+        Finding::warning("volume-exceeds-disks", path, message)
+            .why(format!("the disks of {} are too small", join_with_and(small)))
+            .fix(FIX)
+    })
+}
+
+/// The pools with storage whose labels let the pods of a workload on their nodes.
+fn eligible_pools<'a>(view: ManifestView<'a>, workload: &Workload) -> Vec<&'a NodePool> {
+    let mut cluster = Cluster::default();
+    let template = cluster.add_template(pod_template(view.manifest, workload));
+    let is_eligible = |pool: &&NodePool| {
+        let region = pool.region.as_ref().unwrap_or(&pool.provider);
+        let site = NodeSite {
+            machine: &format!("{}/{}/1", view.manifest.metadata.name, pool.name),
+            region,
+            zone: pool.zone.as_ref().unwrap_or(region),
+            machine_type: None,
+        };
+        let node = cluster.add_node(pool_node(view.manifest, pool, &site));
+        cluster.is_eligible(template, node)
+    };
+    view.pools_storing().filter(is_eligible).collect()
 }
 
 fn all_volumes(view: ManifestView<'_>) -> Option<Finding> {
@@ -159,6 +215,32 @@ pub(crate) mod tests {
     #[test]
     fn size_rules_report_their_codes() {
         assert_codes(cases());
+    }
+
+    #[test]
+    fn local_volume_has_to_fit_wherever_its_pods_are_spread() {
+        let local = |one: RuleCase| {
+            one.and_set("/spec/storage", Value::Null)
+                .and_set("/spec/resilience", json!({}))
+                .and_set("/spec/workloads/1/prefer", Value::Null)
+                .and_set(
+                    "/spec/workloads/1/data/replication",
+                    json!({"lag": "1s", "failover": "30s"}),
+                )
+        };
+        let spread =
+            |one, across| local(one).and_set("/spec/workloads/1/spread", json!({"across": across}));
+        let clean = || RuleCase::clean(SIZE, json!("300Gi"));
+        assert_codes(vec![
+            spread(
+                case("volume-exceeds-disks", SIZE, json!("300Gi")),
+                "provider",
+            ),
+            spread(clean(), "node"),
+            spread(clean(), "provider")
+                .and_set("/spec/workloads/1/nodeSelector", json!({"tier": "base"}))
+                .with("spread-over-one-place"),
+        ]);
     }
 
     #[test]
