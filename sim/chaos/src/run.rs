@@ -4,6 +4,7 @@
 //! verdicts from the same `conclude`. The `model` is the simulated world: pure, so the same scenario
 //! and seed give the same [`RunOutcome`] on any machine.
 
+mod assumptions;
 mod cause;
 mod clients;
 mod conclude;
@@ -17,6 +18,7 @@ mod share;
 mod timeline;
 mod validate;
 
+pub use assumptions::assumptions;
 pub use clients::{client_retries, client_systems};
 pub use conclude::{RunFacts, check, conclude, validity};
 pub(crate) use evaluate::name as expectation_name;

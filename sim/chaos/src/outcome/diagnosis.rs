@@ -24,6 +24,9 @@ pub struct RunDiagnosis {
     /// These workloads, and all other input that Quorate does not understand.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unknown: Vec<UnknownInput>,
+    /// What the verdict relies on, although the input does not show it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub assumptions: Vec<String>,
     /// All workloads whose outages miss a required expectation.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub affected: Vec<AffectedWorkload>,

@@ -1,6 +1,6 @@
 //! What went wrong in a campaign, for reports that have room for only a few lines.
 
-use super::tables::cause_lines;
+use super::tables::{cause_lines, miss_text};
 use super::{ChaosCampaign, FailureImpact, ScenarioRuns};
 use crate::outcome::{RunOutcome, Verdict};
 use crate::shrink::FailureKind;
@@ -57,12 +57,22 @@ impl CampaignProblem<'_> {
         }
     }
 
-    /// The cause if it is known, and the missed expectation. Users did not write the expectations of a
+    /// The cause if it is known, and the missed expectations. Users did not write the expectations of a
     /// standard suite, so there the cause of an outage is enough.
     pub(super) fn reasons(&self) -> Vec<String> {
         let mut lines = cause_lines(self.run);
         if self.suite.demand.is_some() && self.run.verdict < Verdict::FailSafety {
             lines.truncate(1);
+        } else if self.suite.demand.is_none() && !self.suite.is_search {
+            // After an invalid check, the other results mean nothing.
+            let all = self
+                .run
+                .expectations
+                .iter()
+                .filter(|_| self.run.verdict < Verdict::Invalid);
+            let others =
+                all.filter(|it| !it.verdict.is_acceptable() && Some(*it) != self.run.missed());
+            lines.extend(others.map(miss_text));
         }
         lines
     }

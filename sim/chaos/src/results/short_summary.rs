@@ -45,6 +45,7 @@ pub fn gated_summary(
     });
     let omitted = unknown::not_tested(campaign).into_iter();
     let unknown = unknown::statements(campaign).into_iter();
+    let assumed = unknown::assumptions(campaign).into_iter();
     let changes = gate.changes.iter().cloned().map(ListEntry::text);
     let searches = suites().filter(|it| it.is_search);
     let never: BTreeSet<_> = searches
@@ -57,6 +58,7 @@ pub fn gated_summary(
         SummaryList::new(OUR_ERRORS, '!', suites().filter_map(disagreement)),
         SummaryList::new(search::SHRUNK, '-', shrunk),
         SummaryList::new("Unknown", '?', unknown.map(ListEntry::text)),
+        SummaryList::new(unknown::ASSUMED, '-', assumed.map(ListEntry::text)),
         SummaryList::new(missed, '!', entries(false)),
         SummaryList::new("Skipped", '?', suites().flat_map(skipped)),
         SummaryList::new(unknown::NOT_TESTED, '-', omitted.map(ListEntry::text)),
@@ -102,6 +104,7 @@ fn skipped(suite: &ScenarioRuns) -> Vec<ListEntry> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::outcome::MeasureUnit;
     use crate::results::sample;
 
     fn text_of(campaign: &ChaosCampaign) -> String {
@@ -149,6 +152,37 @@ mod tests {
         }
         assert!(text.contains("etcd works"), "{text}");
         assert!(text.contains("Skipped:"), "{text}");
+    }
+
+    #[test]
+    fn every_missed_expectation_of_a_scenario_and_every_assumption_is_named() {
+        let mut campaign = sample::campaign();
+        let runs = &mut campaign.suites[0].runs;
+        runs[0]
+            .diagnosis
+            .assumptions
+            .push("`db` is fine".to_owned());
+        let second = sample::held("second", Verdict::FailSlo, Some(7), MeasureUnit::Count);
+        runs[2].expectations.push(second);
+        let text = text_of(&campaign);
+        for part in [
+            "leaderless at most",
+            "fail (slo): second: 7",
+            "Assumed:\n- `db` is fine",
+        ] {
+            assert!(text.contains(part), "{text}");
+        }
+    }
+
+    #[test]
+    fn invalid_run_is_not_called_valid() {
+        let mut campaign = sample::campaign();
+        let run = &mut campaign.suites[0].runs[2];
+        let reasons = ["no fault began".to_owned()];
+        run.verdict = Verdict::Invalid;
+        run.expectations = Vec::from_iter(crate::run::validity("the run is valid", &reasons));
+        let text = text_of(&campaign);
+        assert!(text.contains(": invalid: no fault began\n"), "{text}");
     }
 
     #[test]

@@ -20,6 +20,9 @@ pub fn summary(campaign: &ChaosCampaign, width: Width) -> String {
     for line in unknown::statements(campaign) {
         let _ = writeln!(out, "? {}", plain(&line));
     }
+    for line in unknown::assumptions(campaign) {
+        let _ = writeln!(out, "{}: {}", unknown::ASSUMED, plain(&line));
+    }
     for line in unknown::all_not_tested(campaign) {
         let _ = writeln!(out, "{}: {}", unknown::NOT_TESTED, plain(&line));
     }

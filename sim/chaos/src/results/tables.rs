@@ -149,12 +149,24 @@ pub fn failure_cause(run: &RunOutcome) -> String {
     }
 }
 
-/// The same with a line for each.
+/// An expectation that fails a run, with its verdict and its value.
+pub(super) fn miss_text(outcome: &ExpectationOutcome) -> String {
+    let (verdict, name) = (outcome.verdict, &outcome.name);
+    match outcome.detail.as_str() {
+        "" => format!("{verdict}: {name}"),
+        // The name of this check says the opposite of its verdict.
+        detail if verdict == Verdict::Invalid && name.ends_with(" is valid") => {
+            format!("{verdict}: {detail}")
+        }
+        detail => format!("{verdict}: {name}: {detail}"),
+    }
+}
+
+/// The cause and what was missed, with a line for each.
 pub(super) fn cause_lines(run: &RunOutcome) -> Vec<String> {
     let missed = match run.missed() {
         Some(outcome) if outcome.is_excused() => format!("missed: {}", outcome.name),
-        Some(outcome) if outcome.detail.is_empty() => format!("{}: {}", run.verdict, outcome.name),
-        Some(outcome) => format!("{}: {}: {}", run.verdict, outcome.name, outcome.detail),
+        Some(outcome) => miss_text(outcome),
         None if run.verdict == Verdict::Nondeterministic => {
             format!(
                 "{}: a second run of the same seed had a different trace hash",

@@ -8,6 +8,7 @@ use quorate_pages::{PageBlock, PageSection};
 use std::collections::BTreeSet;
 
 pub(super) const NOT_TESTED: &str = "Not tested";
+pub(super) const ASSUMED: &str = "Assumed";
 
 impl ChaosCampaign {
     /// Each input that is not understood, with the file of the first manifest or scenario that has it.
@@ -46,6 +47,14 @@ pub(super) fn statements(campaign: &ChaosCampaign) -> Vec<String> {
         .into_iter()
         .chain(others)
         .cloned()
+        .collect()
+}
+
+/// A statement for each assumption that a verdict relies on. Those of a search are about its own variations.
+pub(super) fn assumptions(campaign: &ChaosCampaign) -> BTreeSet<String> {
+    let suites = campaign.suites.iter().filter(|it| !it.is_search);
+    let runs = suites.filter_map(|it| it.runs.first());
+    runs.flat_map(|it| it.diagnosis.assumptions.clone())
         .collect()
 }
 
@@ -91,7 +100,9 @@ pub(super) fn section(campaign: &ChaosCampaign) -> Option<PageSection> {
     let omitted = all_not_tested(campaign).into_iter();
     let omitted = omitted.map(|it| PageBlock::Text(format!("{NOT_TESTED}: {it}")));
     let unknown = statements(campaign).into_iter().map(PageBlock::Caution);
-    let blocks: Vec<PageBlock> = unknown.chain(omitted).collect();
+    let assumed = assumptions(campaign).into_iter();
+    let assumed = assumed.map(|it| PageBlock::Text(format!("{ASSUMED}: {it}")));
+    let blocks: Vec<PageBlock> = unknown.chain(assumed).chain(omitted).collect();
     let title = "What the verdict does not cover";
     (!blocks.is_empty()).then(|| PageSection::new("unknown", title, "", blocks))
 }

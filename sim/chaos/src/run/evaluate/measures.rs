@@ -55,8 +55,8 @@ pub(super) fn measure(
     })
 }
 
-/// Whether a time or a share was measured in a phase in which no fault began and nothing was changed:
-/// then it shows at most what came before.
+/// Whether a time or a share was measured in a phase without a fault and without a change: then it
+/// shows at most what came before.
 pub(super) fn is_calm(evidence: &RunEvidence, expected: &Expectation) -> bool {
     let shows_faults = match expected.measure {
         ScenarioMeasure::Leaderless
@@ -81,8 +81,10 @@ pub(super) fn is_calm(evidence: &RunEvidence, expected: &Expectation) -> bool {
     };
     let (from, to) = interval(evidence, expected);
     let mut changes = evidence.changes.iter();
+    let mut earlier = evidence.injected.iter().filter(|fault| fault.from < from);
     shows_faults
         && evidence.faults_within(from, to).next().is_none()
+        && !earlier.any(|fault| fault.to > from)
         && !changes.any(|at| (from..to).contains(at))
 }
 

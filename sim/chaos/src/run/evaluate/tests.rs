@@ -224,6 +224,9 @@ fn expectation_without_anything_to_measure_says_so() {
     let leaderless = r#"{"measure": "leaderless", "in": "after", "atMost": "9s"}"#;
     let calm = (Verdict::Pass, "0 gaps, no fault in this phase".to_owned());
     assert_eq!(judged(&seen, leaderless), calm);
+    seen.injected[0].to = at(250);
+    assert_eq!(judged(&seen, leaderless).1, "0 gaps", "the fault lasts");
+    seen.injected[0].to = at(200);
     seen.changes.push(at(210));
     assert_eq!(judged(&seen, leaderless).1, "0 gaps");
     seen.leader

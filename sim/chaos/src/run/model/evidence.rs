@@ -91,6 +91,7 @@ impl ModelRun<'_> {
         let workloads = played.cluster.workloads.iter();
         run.diagnosis.not_judged = workloads.filter_map(|it| it.not_judged()).collect();
         run.diagnosis.unknown = played.cluster.unknowns();
+        run.diagnosis.assumptions = crate::run::assumptions(&self.prepared.manifest);
         run.diagnosis.affected = played.affected(&run);
         run.diagnosis.blocking_budgets = played.blocking_budgets(&run);
         run.diagnosis.aftermath = self.watch.aftermath.map(|mut aftermath| {

@@ -1,0 +1,92 @@
+//! What the verdicts about a manifest rely on, although neither it nor its objects show it.
+
+use quorate_manifest::manifest::{Manifest, Role, Workload};
+use quorate_manifest::text::list_names;
+use quorate_manifest::time::Span;
+use quorate_model::scheduling::pool_size;
+use quorate_validate::{ASSUMED_CAPACITY, CLOUDNATIVE_PG};
+use std::collections::BTreeSet;
+
+/// A statement for each. Simulations and reports print the same.
+#[must_use]
+pub fn assumptions(manifest: &Manifest) -> Vec<String> {
+    let all = &manifest.spec.workloads;
+    let judged = all.iter().filter(|it| it.not_judged().is_none());
+    let of_databases = judged.flat_map(|it| of_database(it, all));
+    capacity(manifest).into_iter().chain(of_databases).collect()
+}
+
+fn capacity(manifest: &Manifest) -> Option<String> {
+    manifest.spec.workloads.first()?;
+    let pools = manifest.spec.node_pools.iter();
+    let workers = pools.filter(|it| it.roles.contains(&Role::Worker) && it.count != Some(0));
+    let unknown = workers.filter(|it| pool_size(manifest, it, None).is_none());
+    let names: BTreeSet<String> = unknown.map(|it| it.name.clone()).collect();
+    names.first()?;
+    Some(format!(
+        "each node of {} has {ASSUMED_CAPACITY}, because `capacity` is not set",
+        list_names(&names)
+    ))
+}
+
+fn of_database(workload: &Workload, all: &[Workload]) -> Vec<String> {
+    let Some(replication) = workload.data.and_then(|it| it.replication) else {
+        return Vec::new();
+    };
+    let (name, lag, failover) = (&workload.name, replication.lag, replication.failover);
+    let is_read = workload.is_object(CLOUDNATIVE_PG);
+    let writes = match (lag.0, workload.needed_pods(all)) {
+        (Span::ZERO, 1) => Some(format!(
+            "`{name}` accepts writes without a standby, and still loses none in a failover"
+        )),
+        // It still works after the loss of as many pods as acknowledge a write.
+        (Span::ZERO, needed) if workload.replicas >= 2 * needed => Some(format!(
+            "`{name}` loses no write even if standbys are lost together with its primary"
+        )),
+        (Span::ZERO, _) => None,
+        _ => is_read.then(|| format!("the standbys of `{name}` are at most {lag} behind")),
+    };
+    let operator = (is_read && workload.operator.is_none()).then(|| {
+        format!(
+            "the operator of `{name}`, which is not among the workloads, keeps running and \
+             replaces a lost primary within {failover}"
+        )
+    });
+    writes.into_iter().chain(operator).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_manifest::manifest::load;
+    use serde_json::json;
+
+    const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
+
+    #[test]
+    fn nodes_of_unknown_size_are_named() {
+        let mut manifest = load(THREE_CLOUDS.as_bytes(), None).manifest.unwrap();
+        assert_eq!(assumptions(&manifest), [""; 0]);
+        manifest.spec.node_pools[3].capacity = None;
+        assert!(assumptions(&manifest)[0].starts_with("each node of rack has 2 CPUs"));
+    }
+
+    #[test]
+    fn database_is_assumed_to_do_what_its_description_leaves_open() {
+        let read = json!({"kind": CLOUDNATIVE_PG});
+        for (replicas, needed, lag, object, expected) in [
+            (2, 1, "0s", None, &["without a standby"][..]),
+            (3, 2, "0s", None, &[]),
+            (4, 2, "0s", None, &["together with its primary"]),
+            (3, 1, "1s", None, &[]),
+            (3, 1, "1s", Some(read), &["1s behind", "within 30s"]),
+        ] {
+            let data = json!({"size": "1Gi", "replication": {"lag": lag, "failover": "30s"}});
+            let workload = json!({"name": "db", "replicas": replicas, "minAvailable": needed, "data": data, "object": object});
+            let found = of_database(&serde_json::from_value(workload).unwrap(), &[]);
+            let mut pairs = found.iter().zip(expected);
+            assert_eq!(found.len(), expected.len(), "{found:?}");
+            assert!(pairs.all(|(text, part)| text.contains(part)), "{found:?}");
+        }
+    }
+}
