@@ -92,7 +92,7 @@ pub(crate) struct InitArgs {
     /// Number of control plane nodes
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=7))]
     pub(crate) control_planes: Option<u32>,
-    /// Number of worker nodes to create
+    /// Number of worker nodes to create, in addition to existing hosts
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100))]
     pub(crate) workers: Option<u32>,
     /// Number of load balancers to create; with 0, clients connect directly to the control plane

@@ -7,7 +7,9 @@ use super::places::credentials;
 use crate::args::{DEFAULT_MANIFEST, InitArgs};
 use quorate_chaos::results::shell_word;
 use quorate_manifest::manifest::ProviderKind;
+use quorate_manifest::text::count_text;
 use quorate_pages::terminal::wrapped;
+use quorate_validate::ASSUMED_CAPACITY;
 use std::path::Path;
 
 /// A command, its purpose, and whether this build has it.
@@ -63,8 +65,28 @@ pub(super) fn text(cluster: &StarterCluster, file: &Path, args: &InitArgs) -> St
     lines.join("\n") + "\n"
 }
 
+/// Every existing host is a worker node, and `init` cannot know its size.
+fn of_hosts(cluster: &StarterCluster) -> Vec<String> {
+    let (hosts, created) = (cluster.hosts.len(), cluster.workers as usize);
+    let sum = (hosts > 0 && created > 0).then(|| {
+        format!(
+            "It has {} worker nodes: {} and {}.",
+            created + hosts,
+            count_text(created, "new machine"),
+            count_text(hosts, "existing host")
+        )
+    });
+    let size = (hosts > 0).then(|| {
+        format!(
+            "Assumption: each existing host has {ASSUMED_CAPACITY}. Enter its size in `capacity`."
+        )
+    });
+    sum.into_iter().chain(size).collect()
+}
+
 fn remarks(cluster: &StarterCluster) -> Vec<String> {
     let mut remarks = cluster.exceeded_quotas();
+    remarks.extend(of_hosts(cluster));
     if cluster.has_failover() {
         remarks.push(
             "Failover is enabled: traffic and pods move away from failed nodes sooner.".to_owned(),
@@ -92,4 +114,27 @@ fn remarks(cluster: &StarterCluster) -> Vec<String> {
         }
     }
     remarks
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::questions;
+    use super::*;
+    use crate::args::{Command, CommandLine};
+    use clap::Parser as _;
+
+    #[test]
+    fn existing_hosts_are_counted_as_workers_and_their_size_is_an_assumption() {
+        let line = "quorate init --provider hetzner,static --workers 3 --host 192.0.2.1,192.0.2.2";
+        let Command::Init(args) = CommandLine::parse_from(line.split(' ')).command else {
+            panic!("it is init");
+        };
+        let cluster = questions::cluster(&args, "shop".to_owned(), &mut |_| None).unwrap();
+        let text = remarks(&cluster).join(" ");
+        assert!(
+            text.contains("5 worker nodes: 3 new machines and 2 existing hosts"),
+            "{text}"
+        );
+        assert!(text.contains("each existing host has 2 CPUs"), "{text}");
+    }
 }
