@@ -6,6 +6,7 @@
 mod burst;
 mod growth;
 mod headroom;
+mod misfits;
 mod section;
 mod traffic;
 
@@ -19,6 +20,7 @@ pub use traffic::TrafficShortfall;
 
 use crate::design::Design;
 use crate::placement::SchedulerInput;
+use misfits::Misfits;
 use quorate_model::domains::DomainKind;
 use quorate_model::topology::MeshFull;
 use quorate_pages::PageSection;
@@ -36,6 +38,8 @@ pub struct Capacity {
     pub growth: Vec<Growth>,
     /// The capacity that autoscaled pools add at their maximum size; null if no worker pool is autoscaled.
     pub burst: Option<Burst>,
+    #[serde(skip)]
+    pub(crate) misfits: Misfits,
 }
 
 /// A lost domain.
@@ -59,6 +63,7 @@ pub fn capacity(design: &Design) -> Result<Capacity, MeshFull> {
         headroom: headroom::headroom(design),
         growth: growth::growth(design),
         burst: burst::burst(design)?,
+        misfits: Misfits::of(design),
     })
 }
 

@@ -43,6 +43,9 @@ use std::sync::Arc;
 pub struct ChangeForecast {
     /// What it does, in sentences: machines that come and go, data, and steps that cannot be undone.
     pub overview: Vec<String>,
+    /// What people have to do before it is applied.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub prerequisite: Option<String>,
     /// Steps that change something, in the plan's order.
     pub steps: Vec<ForecastStep>,
     /// Blocked changes, with their reasons.
@@ -161,7 +164,7 @@ pub fn forecast_change(
     } = planned_change(&before, new)?;
     let designs = [&before, &planned];
     let walked = plan_risk::plan_risk(&plan, &designs, &rates(&designs, data));
-    let after = Design::of(new)?;
+    let after = design_after(&before, new)?;
     let currency = data.terms.currency;
     let month = |design: &Design| normal_month(design, data, currency);
     let (old_month, new_month) = (month(&before), month(&after));
@@ -172,13 +175,13 @@ pub fn forecast_change(
     let seeds = if problems.is_empty() { seeds } else { 0 };
     let expected = critical_path(&plan.steps);
     let hours = expected.0 as f64 / 3.6e12;
-    let kept = design_after(&before, new)?;
-    let volumes = DataForecast::of(&plan, kept.as_ref().and_then(kept_sentence));
+    let volumes = DataForecast::of(&plan, kept_sentence(&after));
     let egress = MoveEgress::of(&plan.volume_moves, &designs.map(|it| &it.topology), data);
     let mut overview = overview.sentences();
     overview.extend(egress.as_ref().map(MoveEgress::sentence));
     Ok(ChangeForecast {
         overview,
+        prerequisite: prerequisite(&before, new),
         steps: walked.steps,
         held: plan
             .held
@@ -199,6 +202,18 @@ pub fn forecast_change(
         unpriced: unpriced.0.max(unpriced.1),
         simulated: simulated::simulate_change(old, new, volumes.copy_minutes, seeds, progress),
         data: volumes,
+    })
+}
+
+fn prerequisite(before: &Design, new: &Manifest) -> Option<String> {
+    let port = new.spec.ssh.port;
+    // Existing hosts have their own `sshPort`.
+    let has_machines = before.nodes().iter().any(|node| node.existing.is_none());
+    (has_machines && port != before.manifest.spec.ssh.port).then(|| {
+        format!(
+            "Quorate does not change the port of sshd. Before this change, open port {port} with \
+             `firewall.ports`, and make sshd listen on it. Otherwise Quorate cannot log in."
+        )
     })
 }
 

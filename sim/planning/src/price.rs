@@ -21,6 +21,7 @@ mod requests;
 mod section;
 mod side_by_side;
 mod tariff;
+mod totals;
 mod traffic;
 mod unpriced;
 mod zone;

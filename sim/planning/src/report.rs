@@ -1,5 +1,6 @@
 //! The planning report: all sections, from one manifest and one set of data.
 
+mod causes;
 mod domain_map;
 mod opening;
 mod sections;
@@ -108,10 +109,12 @@ pub fn report_after_change(
     options: &ReportOptions,
     progress: &mut ReportProgress<'_>,
 ) -> Result<PlanningReport, MeshFull> {
-    match design_after(&Design::of(old)?, new)? {
-        Some(design) => report_of(design, data, options, progress),
-        None => report(new, data, options, progress),
-    }
+    report_of(
+        design_after(&Design::of(old)?, new)?,
+        data,
+        options,
+        progress,
+    )
 }
 
 fn report_of(

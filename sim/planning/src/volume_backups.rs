@@ -105,10 +105,11 @@ impl BackupEstimate {
                 .name
                 .split_once('/')
                 .unwrap_or(("default", &workload.name));
+            let has_operator =
+                workload.operator.is_some() || workload.is_object(quorate_validate::CLOUDNATIVE_PG);
             for (number, node) in nodes.iter().enumerate() {
                 let is_excluded = settings.excludes(&format!("{namespace}/data-{name}-{number}"));
-                if is_excluded || spec.storage.is_some() || workload.operator.is_some() || gb == 0.0
-                {
+                if is_excluded || spec.storage.is_some() || has_operator || gb == 0.0 {
                     self.not_counted.insert(workload.name.clone());
                     continue;
                 }

@@ -5,6 +5,7 @@
 //! know whether a change is an improvement.
 
 mod control_planes;
+mod disks;
 mod new_dns_records;
 mod node_counts;
 mod one_more;
@@ -48,6 +49,7 @@ pub(super) fn possible_changes(manifest: &Manifest, data: &PlanningData) -> Vec<
     let mut moves = Vec::new();
     let places = places(manifest, data);
     new_dns_records(manifest, &mut moves);
+    moves.extend(disks::larger_disks(manifest, data));
     control_planes(manifest, data, &places, &mut moves);
     load_balancers(manifest, data, &places, &mut moves);
     workers(manifest, data, &places, &mut moves);

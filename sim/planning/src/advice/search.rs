@@ -297,7 +297,8 @@ impl DesignSearch<'_> {
             simulated_losses: proofs,
         };
         let before = Design::of(&start.manifest).ok()?;
-        if let Some(after) = change::design_after(&before, &tried.manifest).ok()? {
+        let after = change::design_after(&before, &tried.manifest).ok()?;
+        if !after.kept.pods.is_empty() {
             self.judge_in_place(&mut proposal, &after);
         }
         Some(proposal)

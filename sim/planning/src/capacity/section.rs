@@ -46,7 +46,17 @@ pub(super) fn section(capacity: &Capacity) -> PageSection {
 
 fn lead(capacity: &Capacity) -> String {
     let now = &capacity.headroom[0];
+    let volumes = match capacity.misfits.volumes {
+        0 => String::new(),
+        count => format!(
+            "The disks have no room for {}. ",
+            count_text(count, "volume")
+        ),
+    };
     let fits = match now.packing {
+        PackingResult::Yes if !volumes.is_empty() => {
+            "By their requests, all pods fit today".to_owned()
+        }
         PackingResult::Yes => "All pods fit today".to_owned(),
         PackingResult::OnlyMoved(pods) => {
             format!(
@@ -78,7 +88,7 @@ fn lead(capacity: &Capacity) -> String {
             capacity.headroom.len()
         ),
     };
-    format!("{fits}{without}.{requests}")
+    format!("{volumes}{fits}{without}.{requests}")
 }
 
 fn shown(rows: &[Headroom]) -> Vec<&Headroom> {

@@ -10,12 +10,13 @@ use quorate_model::topology::{MeshFull, Node};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The design of `new` in a cluster that has run as `before`. None if no local volume stays, so that it is that of
-/// a new cluster.
-pub(crate) fn design_after(
-    before: &Design,
-    new: &Arc<Manifest>,
-) -> Result<Option<Design>, MeshFull> {
+/// The design of `new` in a cluster that has run as `before`. If no local volume stays, it is that of a new
+/// cluster.
+pub(crate) fn design_after(before: &Design, new: &Arc<Manifest>) -> Result<Design, MeshFull> {
+    with_kept_volumes(before, new)?.map_or_else(|| Design::of(new), Ok)
+}
+
+fn with_kept_volumes(before: &Design, new: &Arc<Manifest>) -> Result<Option<Design>, MeshFull> {
     let old = &before.manifest.spec;
     if old.storage.is_some() || !old.workloads.iter().any(Workload::is_stateful) {
         return Ok(None);
@@ -51,6 +52,7 @@ pub(crate) fn design_after(
 /// Says that volumes stay and how to move them, if the change adds workers in places that had none.
 pub(crate) fn kept_sentence(design: &Design) -> Option<String> {
     let (kept, nodes) = (&design.kept, design.nodes());
+    kept.pods.first_key_value()?;
     let place = |at: usize| (&nodes[at].provider, &nodes[at].region, &nodes[at].zone);
     let (old, new): (Vec<_>, Vec<_>) =
         (design.nodes_with_role(Role::Worker)).partition(|at| kept.old_nodes.contains(at));

@@ -1,5 +1,6 @@
 //! The price of a month before and after a change, in words.
 
+use super::kept_volumes::design_after;
 use crate::data::{Currency, PlanningData};
 use crate::design::Design;
 use crate::price::{MonthPrice, missing_in_either, missing_sentence, normal_month, price_cell};
@@ -14,8 +15,13 @@ pub fn price_sentence(
     data: &PlanningData,
 ) -> Option<String> {
     let currency = data.terms.currency;
-    let month = |manifest| Some(normal_month(&Design::of(manifest).ok()?, data, currency));
-    let (before, after) = (before.and_then(month), month(after)?);
+    let before = before.and_then(|it| Design::of(it).ok());
+    let after = match &before {
+        Some(before) => design_after(before, after),
+        None => Design::of(after),
+    };
+    let month = |design: Design| normal_month(&design, data, currency);
+    let (before, after) = (before.map(month), month(after.ok()?));
     let missing = missing_in_either([before.as_ref().unwrap_or(&after), &after]);
     let figures = |month: &MonthPrice| (month.total, month.unknown.len());
     let prices = sentence(before.as_ref().map(figures), figures(&after), currency);

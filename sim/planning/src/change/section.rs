@@ -19,6 +19,7 @@ impl ChangeForecast {
     pub fn section(&self) -> PageSection {
         let mut blocks = vec![PageBlock::Table(self.figures_table())];
         blocks.extend(self.problems.iter().cloned().map(PageBlock::Caution));
+        blocks.extend(self.prerequisite.clone().map(PageBlock::Caution));
         blocks.extend(self.data.cautions());
         blocks.push(PageBlock::Table(self.steps_table()));
         if let more @ 1.. = self.steps.len() - self.shown_steps().count() {

@@ -82,6 +82,7 @@ impl ChangeForecast {
             .iter()
             .map(|it| PageBlock::Caution(format!("Blocked: {it}.")));
         wrong.extend(first_blocks(blocked, REASONS));
+        wrong.extend(self.prerequisite.clone().map(PageBlock::Caution));
         wrong.extend(self.data.cautions());
         wrong.extend(after.problems(REASONS));
         let effects: Vec<PageBlock> = match self.steps.is_empty() {

@@ -71,6 +71,7 @@ impl DesignPrice {
     #[must_use]
     pub fn section(&self, data: &PlanningData) -> PageSection {
         let mut blocks = vec![
+            PageBlock::Table(self.totals_table(data)),
             PageBlock::Table(self.table()),
             PageBlock::Chart(self.chart(data)),
         ];
@@ -117,7 +118,7 @@ impl DesignPrice {
         )
     }
 
-    fn months(&self) -> impl Iterator<Item = &MonthPrice> {
+    pub(super) fn months(&self) -> impl Iterator<Item = &MonthPrice> {
         let failover = self.failover.as_ref().map(|one| &one.month);
         [Some(&self.normal), failover].into_iter().flatten()
     }
@@ -170,7 +171,7 @@ impl DesignPrice {
         }
     }
 
-    fn failover_title(&self) -> String {
+    pub(super) fn failover_title(&self) -> String {
         self.failover.as_ref().map_or_else(
             || "Failover month".to_owned(),
             |failover| format!("Without {}", failover.lost),

@@ -79,7 +79,7 @@ impl PlanningReport {
         });
         let steps = first_steps(manifest, &failures, self.advised_step(), self.missed_step());
         let design = Design::of(manifest).ok();
-        let mut cautions = unknowns::cautions(manifest);
+        let mut cautions = [self.causes(), unknowns::cautions(manifest), self.assumed()].concat();
         if failures.is_empty() && all > 0 {
             let why = "This cluster is too large for a quick simulation: `quorate chaos --html` draws its failures.";
             cautions.push(why.to_owned());
@@ -258,6 +258,6 @@ impl PlanningReport {
 }
 
 /// Without the smaller domains that have the same nodes.
-fn short_name(row: &LossRow) -> String {
+pub(super) fn short_name(row: &LossRow) -> String {
     shown_name(&format!("{} {}", row.of[0].kind.word(), row.of[0].name))
 }

@@ -118,7 +118,9 @@ impl PlanningReport {
             .into_iter()
             .map(PageBlock::Caution);
         let tables = [table].into_iter().chain(unknowns::table(&self.manifest));
+        let remarks = self.causes().into_iter().chain(self.assumed());
         let blocks = cautions
+            .chain(remarks.map(PageBlock::Text))
             .chain(tables.map(PageBlock::Table))
             .chain([PageBlock::Chart(map)]);
         PageSection::new("overview", "Objectives", lead, blocks.collect())

@@ -48,13 +48,16 @@ impl PlanningReport {
         }
     }
 
-    /// Missed objectives, at most `most` warnings of each kind, and the results of `--simulate` and `--advice`.
+    /// Missed objectives with their causes, at most `most` warnings of each kind, and the results of `--simulate` and `--advice`.
     pub(crate) fn problems(&self, most: usize) -> Vec<PageBlock> {
         let missed = self.objectives.iter().filter(|it| !it.met).map(|it| {
             let given = self.with_short_names(&it.given);
             PageBlock::Text(format!("✗ Objective \"{}\": {given}.", it.asked))
         });
         let mut blocks: Vec<PageBlock> = missed.collect();
+        for remarks in [self.causes(), self.assumed()] {
+            blocks.extend(first_blocks(remarks.into_iter().map(PageBlock::Text), most));
+        }
         for section in self.sections() {
             let lead = match &*section.id {
                 "overview" | "distance" | "backups" => None,

@@ -3,6 +3,7 @@
 mod advice;
 mod availability;
 mod builtin_addons;
+mod causes;
 mod changed_data;
 mod changed_fields;
 mod changes;

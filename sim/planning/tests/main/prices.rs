@@ -59,7 +59,7 @@ fn unknown_prices_are_listed_not_zero() {
     );
     let section = price.section(&data);
     assert!(section.lead.contains("at least"), "{}", section.lead);
-    let table = section.tables().next().expect("a table");
+    let table = section.tables().nth(1).expect("a table");
     let row = table
         .rows
         .iter()

@@ -6,13 +6,16 @@ use super::{add, replace};
 use crate::advice::PatchOperation;
 use crate::data::PlanningData;
 use quorate_manifest::manifest::{Manifest, NodePool, Resources, Role};
+use quorate_manifest::units::Bytes;
 use quorate_model::catalog;
 use serde_json::json;
 
-/// The cheapest machine type of a region that is at least as large and runs the image there.
-fn cheapest_machine(
+/// The cheapest machine type of a region that is at least as large and runs the image there. `disk`: the least
+/// size of the system disk that is part of the type.
+pub(super) fn cheapest_machine(
     place: &CandidateRegion,
     least: Resources,
+    disk: Option<Bytes>,
     data: &PlanningData,
 ) -> Option<String> {
     let of_place = data.machines.in_region(place.kind, &place.region);
@@ -22,7 +25,8 @@ fn cheapest_machine(
     });
     let holds = of_place.filter(|row| {
         let machine = catalog::machine(place.kind, &row.machine_type);
-        machine.is_some_and(|has| has.cpu >= least.cpu && has.memory >= least.memory)
+        let has_disk = disk.is_none() || place.kind.included_disk(&row.machine_type) >= disk;
+        has_disk && machine.is_some_and(|has| has.cpu >= least.cpu && has.memory >= least.memory)
     });
     let cheapest = holds.min_by(|a, b| a.monthly.total_cmp(&b.monthly));
     cheapest.map(|row| row.machine_type.clone())
@@ -58,7 +62,7 @@ pub(super) fn one_more(
         let path = format!("/spec/nodePools/{at}/count");
         return Some((vec![replace(path, json!(count + 1))], None));
     }
-    let machine = cheapest_machine(place, capacity(manifest, like), data)?;
+    let machine = cheapest_machine(place, capacity(manifest, like), None, data)?;
     let short = match role {
         Role::ControlPlane => "control",
         Role::Worker => "workers",
@@ -88,7 +92,7 @@ pub(super) fn one_more(
 mod tests {
     use super::*;
     use quorate_manifest::manifest::ProviderKind;
-    use quorate_manifest::units::{Bytes, Cpu};
+    use quorate_manifest::units::Cpu;
 
     #[test]
     fn cheapest_machine_runs_the_image() {
@@ -106,7 +110,7 @@ mod tests {
                 arm,
                 new: None,
             };
-            let found = cheapest_machine(&place, least, &data);
+            let found = cheapest_machine(&place, least, None, &data);
             assert_eq!(found.as_deref(), Some(expected));
         }
     }

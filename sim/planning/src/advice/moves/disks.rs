@@ -1,0 +1,123 @@
+//! Larger disks for the pools on which volumes do not fit.
+
+use super::one_more::{capacity, cheapest_machine};
+use super::processors::has_arm;
+use super::regions::CandidateRegion;
+use super::{ChangedPart, ManifestChange, add, remove};
+use crate::advice::PatchOperation;
+use crate::data::PlanningData;
+use crate::design::{Design, LostParts};
+use crate::placement::{PlacedVolume, PodPlacement, VolumeReplicas};
+use quorate_manifest::manifest::{Manifest, NodePool};
+use quorate_manifest::units::Bytes;
+use serde_json::json;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// What a disk gets beyond its volumes, in GiB: for the system, images and the storage's own reserve.
+const SPARE_GIB: u64 = 20;
+
+/// One change for all such pools, because one of them alone seldom meets an objective.
+pub(super) fn larger_disks(manifest: &Manifest, data: &PlanningData) -> Option<ManifestChange> {
+    manifest.spec.workloads.iter().find(|it| it.is_stateful())?;
+    let design = Design::of(&Arc::new(manifest.clone())).ok()?;
+    let (mut parts, mut patch) = (Vec::new(), Vec::new());
+    for (at, bytes) in needed_bytes(&design) {
+        let size = Bytes((bytes.div_ceil(1 << 30) + SPARE_GIB).saturating_mul(1 << 30));
+        if let Some((what, operations)) = larger_disk(manifest, data, at, size) {
+            let name = &manifest.spec.node_pools[at].name;
+            let text = format!("nodes of {name} get {what}");
+            parts.push(ChangedPart::setting(format!("disks of {name}"), text));
+            patch.extend(operations);
+        }
+    }
+    (!patch.is_empty()).then_some(ManifestChange { parts, patch })
+}
+
+/// What a node has to store, for each pool whose disks are too small for that, by index.
+fn needed_bytes(design: &Design) -> BTreeMap<usize, u64> {
+    let placement = PodPlacement::scheduled(design, &LostParts::default());
+    let (spec, volumes) = (&design.manifest.spec, &placement.volumes);
+    let wanted = spec.storage.as_ref().map_or(1, |it| it.replicas as usize);
+    let is_short = |volume: &&PlacedVolume| match &volume.copies {
+        Some(VolumeReplicas::NoRoom) => true,
+        Some(VolumeReplicas::Whole(nodes)) => nodes.len() < wanted,
+        Some(VolumeReplicas::Parts | VolumeReplicas::Local(_)) | None => false,
+    };
+    let node_of = |volume: &PlacedVolume| placement.pods[volume.workload][volume.number];
+    let mut needed = BTreeMap::<usize, u64>::new();
+    if spec.storage.is_none() {
+        for node in volumes.iter().filter(is_short).filter_map(node_of) {
+            let own = volumes.iter().filter(|it| node_of(it) == Some(node));
+            let known = needed.entry(design.nodes()[node].pool).or_default();
+            *known = own
+                .map(|it| it.bytes)
+                .fold(0, u64::saturating_add)
+                .max(*known);
+        }
+    } else if volumes.iter().any(|it| is_short(&it)) {
+        // Each pool gets room for one replica of everything.
+        let sizes = volumes.iter().map(|it| it.bytes);
+        let (largest, all) = (sizes.clone().max(), sizes.fold(0, u64::saturating_add));
+        for (at, pool) in spec.node_pools.iter().enumerate() {
+            let share = all.div_ceil(design.pool_size(at).max(1).into());
+            let bytes = share.max(largest.unwrap_or(0));
+            let room = spec.volume_room(pool).bytes();
+            if spec.stores_volumes(pool) && room.is_some_and(|it| it < bytes) {
+                needed.insert(at, bytes);
+            }
+        }
+    }
+    needed
+}
+
+/// Replicated storage uses the first additional disk, and local volumes are on the system disk.
+fn larger_disk(
+    manifest: &Manifest,
+    data: &PlanningData,
+    at: usize,
+    size: Bytes,
+) -> Option<(String, Vec<PatchOperation>)> {
+    let (spec, path) = (&manifest.spec, format!("/spec/nodePools/{at}"));
+    let pool = &spec.node_pools[at];
+    let kind = spec
+        .providers
+        .iter()
+        .find(|it| it.name == pool.provider)?
+        .kind;
+    if spec.storage.is_some() && kind.adds_disks() {
+        let operation = match pool.disks.is_empty() {
+            true => add(format!("{path}/disks"), json!([{"size": size}])),
+            false => add(format!("{path}/disks/0/size"), json!(size)),
+        };
+        return Some((format!("a disk of {size}"), vec![operation]));
+    }
+    let larger = NodePool {
+        system_disk: Some(size),
+        ..pool.clone()
+    };
+    if spec.system_disk_gib(&larger).is_some() {
+        let operation = add(format!("{path}/systemDisk"), json!(size));
+        return Some((format!("a system disk of {size}"), vec![operation]));
+    }
+    let place = CandidateRegion {
+        provider: pool.provider.clone(),
+        kind,
+        region: pool.region.clone()?,
+        image: String::new(),
+        arm: has_arm(kind, pool.machine_type.as_ref()?),
+        new: None,
+    };
+    let name = cheapest_machine(&place, capacity(manifest, pool), Some(size), data)?;
+    let mut patch = vec![add(format!("{path}/machineType"), json!(name))];
+    // The fallback types were chosen for the smaller disk.
+    patch.extend(
+        pool.machine_types
+            .first()
+            .map(|_| remove(format!("{path}/machineTypes"))),
+    );
+    Some((
+        format!("the machine type {name}, for its larger disk"),
+        patch,
+    ))
+}

@@ -1,0 +1,55 @@
+//! Why pods and volumes have no place even without a loss.
+
+use crate::design::{Design, LostParts};
+use crate::placement::{PodPlacement, VolumeReplicas};
+use quorate_manifest::text::list_names;
+use quorate_placement::TemplateId;
+use std::collections::BTreeSet;
+
+/// The pods and volumes of a design that have no place.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct Misfits {
+    /// A sentence for the pods of each such workload, and one for its volumes.
+    pub(crate) sentences: Vec<String>,
+    /// The number of volumes for which no disk has room.
+    pub(super) volumes: usize,
+}
+
+impl Misfits {
+    pub(super) fn of(design: &Design) -> Self {
+        let placement = PodPlacement::scheduled(design, &LostParts::default());
+        let (spec, mut found) = (&design.manifest.spec, Self::default());
+        for (at, workload) in spec.workloads.iter().enumerate() {
+            let (name, all) = (&workload.name, workload.replicas);
+            let pending = placement.pod_counts(at).pending;
+            if pending > 0 && !workload.is_daemon_set() {
+                let why = placement.room().cluster.explain(TemplateId(at)).to_string();
+                found.sentences.push(format!(
+                    "There is no node for {pending} of {all} pods of `{name}`: {}.",
+                    why.trim_end_matches('.')
+                ));
+            }
+            let volumes = placement.volumes.iter();
+            let volumes =
+                volumes.filter(|it| it.workload == at && it.copies == Some(VolumeReplicas::NoRoom));
+            let nodes: Vec<usize> = volumes
+                .filter_map(|it| placement.pods[at][it.number])
+                .collect();
+            let Some(data) = workload.data.filter(|_| !nodes.is_empty()) else {
+                continue;
+            };
+            let pool = |node: &usize| spec.node_pools[design.nodes()[*node].pool].name.clone();
+            let owners = match spec.storage {
+                Some(_) => "the worker nodes".to_owned(),
+                None => list_names(&nodes.iter().map(pool).collect::<BTreeSet<_>>()),
+            };
+            found.volumes += nodes.len();
+            found.sentences.push(format!(
+                "The disks of {owners} have no room for {} of {all} volumes of `{name}` ({} each).",
+                nodes.len(),
+                data.size
+            ));
+        }
+        found
+    }
+}

@@ -1,0 +1,152 @@
+//! The summary of a report says why a design fails and what it assumes, and advice removes the cause.
+
+use crate::small_cluster::small_cluster;
+use quorate_kubernetes::{ObjectFile, import};
+use quorate_manifest::manifest::Manifest;
+use quorate_pages::terminal::{self, Width};
+use quorate_planning::advice::single_changes;
+use quorate_planning::change::{forecast_change, price_sentence};
+use quorate_planning::data::{DataDate, PlanningData};
+use quorate_planning::report::{PlanningReport, ReportOptions, report, report_after_change};
+use serde_json::{Value, json};
+use std::sync::Arc;
+
+fn options() -> ReportOptions {
+    ReportOptions {
+        seed: 1,
+        today: DataDate("2026-11-22".to_owned()),
+        advice: false,
+        simulate: false,
+    }
+}
+
+fn summary(manifest: Manifest) -> (PlanningReport, String) {
+    let data = PlanningData::built_in();
+    let made = report(&Arc::new(manifest), &data, &options(), &mut |_, _, _| ());
+    let made = made.expect("the mesh has room");
+    let text = terminal::summary(&made.summary(), Width::Unlimited);
+    (made, text)
+}
+
+/// It has to survive the loss of a provider. Its workers are at aws and gcp, and `w-h` is at htz.
+fn three_providers(workloads: &Value) -> Manifest {
+    let parts = json!({"workloads": workloads, "resilience": {"survive": "provider"}});
+    let mut manifest = Manifest::clone(&small_cluster(&parts).manifest);
+    let pools = &mut manifest.spec.node_pools;
+    pools.truncate(5);
+    let pool = json!({"name": "w-h", "provider": "htz", "region": "fsn1", "machineType": "cx33",
+                      "image": "debian-12", "count": 1, "roles": ["worker"]});
+    pools.push(serde_json::from_value(pool).expect("a pool"));
+    manifest
+}
+
+fn database(size: &str) -> Value {
+    json!([{"name": "db", "replicas": 3, "spread": {"across": "provider"},
+            "data": {"size": size, "writes": "200/s", "replication": {"lag": "0s", "failover": "30s"}}}])
+}
+
+#[test]
+fn cloudnative_pg_cluster_decides_and_not_its_description() {
+    for (instances, cause) in [
+        (1, Some("`db` has 0 of 1 pods, and needs 1")),
+        (2, Some("`db` has 1 of 2 pods, and needs 2")),
+        (3, None),
+    ] {
+        let synchronous = (instances > 1).then(|| json!({"method": "any", "number": 1}));
+        let object = json!({"apiVersion": "postgresql.cnpg.io/v1", "kind": "Cluster", "metadata": {"name": "db"},
+            "spec": {"instances": instances, "storage": {"size": "10Gi"}, "postgresql": {"synchronous": synchronous},
+                     "affinity": {"podAntiAffinityType": "required", "topologyKey": "quorate.dev/provider"}}});
+        let (mut manifest, text) = (three_providers(&database("10Gi")), object.to_string());
+        let file = ObjectFile {
+            name: "db.json",
+            namespace: None,
+            bytes: text.as_bytes(),
+        };
+        let _ = import(&mut manifest, &[file]);
+        let (made, text) = summary(manifest);
+        assert_eq!(made.holds(), cause.is_none(), "{text}");
+        let expected = cause.unwrap_or("Assumed: the operator of `db`");
+        assert!(text.contains(expected), "{text}");
+    }
+}
+
+#[test]
+fn volumes_that_do_not_fit_are_the_cause_and_get_larger_disks() {
+    let manifest = three_providers(&database("200Gi"));
+    let (_, text) = summary(manifest.clone());
+    let cause =
+        "The disks of w-a, w-g and w-h have no room for 3 of 3 volumes of `db` (200Gi each).";
+    assert!(
+        text.contains(cause) && !text.contains("All pods fit"),
+        "{text}"
+    );
+    let changes = single_changes(&Arc::new(manifest), &PlanningData::built_in(), 1);
+    let helpful = changes.iter().find(|it| it.figures.missed == 0);
+    let expected = [
+        "nodes of w-a get a system disk of 220Gi",
+        "nodes of w-g get a system disk of 220Gi",
+        "nodes of w-h get the machine type cx53, for its larger disk",
+    ];
+    assert_eq!(helpful.expect("a change helps").figures.changes, expected);
+}
+
+#[test]
+fn pods_that_do_not_fit_an_assumed_capacity_are_the_cause() {
+    let mut manifest =
+        three_providers(&json!([{"name": "web", "requests": {"cpu": 8, "memory": "1Gi"}}]));
+    manifest.spec.node_pools[5].machine_type = Some("unlisted".to_owned());
+    let (_, text) = summary(manifest);
+    for part in [
+        "There is no node for 1 of 1 pods of `web`: ",
+        "Assumed: each node of w-h has 2 CPUs",
+    ] {
+        assert!(text.contains(part), "{text}");
+    }
+}
+
+#[test]
+fn change_has_one_price_for_the_placement_that_it_leaves() {
+    let mut new = three_providers(&database("10Gi"));
+    let mut old = new.clone();
+    old.spec.node_pools.drain(3..5);
+    old.spec.node_pools[3].count = Some(3);
+    new.spec.node_pools[5].count = Some(3);
+    let (old, new, data) = (Arc::new(old), Arc::new(new), PlanningData::built_in());
+    let after = report_after_change((&old, &new), &data, &options(), &mut |_, _, _| ());
+    let total = after.expect("a report").price.normal.total;
+    let as_new_cluster = summary(Manifest::clone(&new)).0.price.normal.total;
+    assert!(as_new_cluster > total + 1.0, "{as_new_cluster} {total}");
+    let change = forecast_change(&old, &new, &data, 0, &mut |_, _, _| ()).expect("a forecast");
+    assert!((change.monthly.1 - total).abs() < 0.005, "{change:?}");
+    let sentence = price_sentence(Some(&old), &new, &data).expect("a price");
+    assert!(
+        sentence.contains(&format!("{total:.2} EUR after")),
+        "{sentence}"
+    );
+}
+
+#[test]
+fn new_ssh_port_needs_sshd_first() {
+    let old = Arc::new(three_providers(&json!([])));
+    for (port, is_needed) in [(22, false), (2200, true)] {
+        let mut new = Manifest::clone(&old);
+        new.spec.ssh.port = port;
+        let data = PlanningData::built_in();
+        let change = forecast_change(&old, &Arc::new(new), &data, 0, &mut |_, _, _| ());
+        let text = terminal::section(&change.expect("a forecast").section(), Width::Unlimited);
+        assert_eq!(text.contains("make sshd listen on it"), is_needed, "{text}");
+    }
+}
+
+#[test]
+fn price_begins_with_totals_that_add_up() {
+    let (made, _) = summary(three_providers(&database("10Gi")));
+    let section = made.price.section(&PlanningData::built_in());
+    let first = section.tables().next().expect("a table");
+    let amounts: Vec<f64> = first.rows.iter().filter_map(|row| row[1].value).collect();
+    assert_eq!(first.rows[0][0].text, "total");
+    assert!(
+        (amounts[0] - amounts[1..].iter().sum::<f64>()).abs() < 0.005,
+        "{first:?}"
+    );
+}
