@@ -53,6 +53,8 @@ pub struct IngressClass {
 /// A Gateway.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Gateway {
+    /// Where it begins in the input.
+    pub line: usize,
     /// The name of its GatewayClass.
     pub class: String,
     /// The host names of its listeners.
@@ -164,9 +166,10 @@ impl IngressClass {
 }
 
 impl Gateway {
-    pub(crate) fn of(object: &Value) -> Self {
+    pub(crate) fn of(line: usize, object: &Value) -> Self {
         let spec = &object["spec"];
         Self {
+            line,
             class: text(&spec["gatewayClassName"]).unwrap_or_default(),
             hosts: items(&spec["listeners"])
                 .filter_map(|it| text(&it["hostname"]))

@@ -50,6 +50,7 @@ pub(super) fn validate(
         input.affects_verdict =
             unknown.changes_verdict || unknown.reason == UnknownReason::EmptyFile;
     }
+    gateways(found);
     uncounted_pods(found);
     missing_targets(sources, found);
 }
@@ -59,13 +60,33 @@ fn custom_resources(manifest: &Manifest, unknown: &Unknown, found: &mut ImportFi
     let (objects, kind) = (found.objects, &unknown.subject);
     let all = objects.custom.iter();
     let all = all.filter(|((its_kind, _), _)| its_kind.to_string() == *kind);
-    let (sized, mut others): (Vec<_>, Vec<_>) =
+    let (sized, others): (Vec<_>, Vec<_>) =
         all.partition(|(_, it)| it.replicas.is_some() || it.storage.is_some());
     for ((_, name), object) in sized {
         sized_resource(manifest, &format!("{kind} {name}"), name, object, found);
     }
-    others.retain(|((_, name), _)| !found.is_described(name));
-    if let [((_, name), first), more @ ..] = others.as_slice() {
+    let others = others.into_iter().map(|((_, name), it)| (name, it.line));
+    possible_owners(kind, others, found);
+}
+
+/// Most controllers create a proxy for each Gateway.
+fn gateways(found: &mut ImportFindings<'_>) {
+    let all = found
+        .objects
+        .gateways
+        .iter()
+        .map(|(name, it)| (name, it.line));
+    possible_owners("Gateway.gateway.networking.k8s.io", all, found);
+}
+
+/// One finding for all `objects` of a kind, which are given with their lines.
+fn possible_owners<'a>(
+    kind: &str,
+    objects: impl Iterator<Item = (&'a Name, usize)>,
+    found: &mut ImportFindings<'_>,
+) {
+    let open = Vec::from_iter(objects.filter(|it| !found.is_described(it.0)));
+    if let [(name, line), more @ ..] = open.as_slice() {
         let more = match more.len() {
             0 => String::new(),
             count => format!(" and {count} more of this kind"),
@@ -77,7 +98,7 @@ fn custom_resources(manifest: &Manifest, unknown: &Unknown, found: &mut ImportFi
             format!("{DESCRIBE}; if it has none, accept it in the baseline of `quorate chaos`");
         found.doubt(
             format!("custom-resource/{kind}"),
-            first.line,
+            *line,
             not_understood(message, &fix),
         );
     }

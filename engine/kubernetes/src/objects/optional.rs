@@ -46,7 +46,7 @@ impl Objects {
                     .insert(name.name, IngressClass::of(&object));
             }
             Kind::Gateway => {
-                self.gateways.insert(name, Gateway::of(&object));
+                self.gateways.insert(name, Gateway::of(raw.line, &object));
             }
             _ => {
                 let drivers = object["spec"]["drivers"].as_array().into_iter().flatten();

@@ -139,7 +139,7 @@ fn what_the_input_lacks_is_not_checked() {
     let api = "apiVersion: apiregistration.k8s.io/v1\nkind: APIService\nmetadata: {name: v1.elbv2.k8s.aws}";
     let text = ties_of(&read(saved, api).sanitized()).text(false);
     for part in [
-        "serviceaccounts, configmaps, ingresses, ingressclasses (the input has none)",
+        "serviceaccounts, configmaps (the input has none)",
         "`--save-dump`",
         "scaledobjects (not listed)",
         "the input lacks (elbv2.k8s.aws)",

@@ -78,8 +78,7 @@ pub(super) fn workload_spec(
         "podManagementPolicy",
     ] {
         // The selector of a ReplicationController has another format.
-        let is_flat = field == "selector"
-            && kind == Some(&OwnerKind::ReplicationController);
+        let is_flat = field == "selector" && kind == Some(&OwnerKind::ReplicationController);
         if let Some(value) = own.get(field).filter(|_| !is_flat) {
             spec[field] = value.clone();
         }

@@ -210,3 +210,13 @@ fn class_of_the_provider_with_all_workers_is_judged() {
         assert_eq!(keys(&manifest).is_empty(), is_judged, "{class}");
     }
 }
+
+#[test]
+fn gateway_may_have_pods_that_are_not_simulated() {
+    let gateway = json!({"apiVersion": "gateway.networking.k8s.io/v1", "kind": "Gateway", "metadata": {"name": "a"}});
+    let (manifest, _) = imported(&json!([]), &[gateway]);
+    assert_eq!(
+        keys(&manifest),
+        ["custom-resource/Gateway.gateway.networking.k8s.io"]
+    );
+}
