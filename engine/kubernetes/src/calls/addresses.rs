@@ -1,8 +1,10 @@
 //! Finds what may be the addresses of servers in the value of a setting, or in a configuration file.
 
-/// The name of a setting whose value is an address ends with one of these, or with its plural.
-const ADDRESS_NAMES: &str = "addr addres backend broker dsn endpoint host hostname node proxy_pas \
-    seed server service svc target upstream uri url";
+/// The name of a setting whose value is an address ends with one of these, apart from any final `s`.
+const ADDRESS_NAMES: [&str; 18] = [
+    "addr", "addre", "backend", "broker", "dsn", "endpoint", "host", "hostname", "node",
+    "proxy_pa", "seed", "server", "service", "svc", "target", "upstream", "uri", "url",
+];
 
 /// Settings with these names list hosts without calling them.
 const OTHER_NAMES: [&str; 6] = [
@@ -24,12 +26,35 @@ pub(crate) struct Address {
 
 /// The addresses in the value of the setting with this name. A file has the names of its settings in its text.
 pub(super) fn find(name: &str, value: &str) -> Vec<Address> {
-    let is_separator = |it: char| it.is_whitespace() || ",;=\"'`()[]{}<>|\\".contains(it);
-    let mut found = Vec::new();
-    if is_about_other_hosts(name) {
+    let is_separator = |it| {
+        matches!(
+            it,
+            ' ' | '\t'
+                | ','
+                | ';'
+                | '='
+                | '"'
+                | '\''
+                | '`'
+                | '('
+                | ')'
+                | '['
+                | ']'
+                | '{'
+                | '}'
+                | '<'
+                | '>'
+                | '|'
+                | '\\'
+        )
+    };
+    let (mut found, is_address_setting) = (Vec::new(), is_address_name(name));
+    // Most values are one plain word.
+    let may_have_one =
+        is_address_setting || [':', '.', '=', ' '].iter().any(|it| value.contains(*it));
+    if !may_have_one || is_about_other_hosts(name) {
         return found;
     }
-    let is_address_setting = is_address_name(name);
     for line in value.lines().filter(|it| !it.trim_start().starts_with('#')) {
         let mut previous = "";
         // JSON leaves its colon between two quotes.
@@ -60,7 +85,7 @@ fn address(word: &str, is_expected: impl FnOnce() -> bool) -> Option<Address> {
     };
     let host = host.trim_end_matches('.');
     let is_host_byte =
-        |it: u8| it.is_ascii_lowercase() || it.is_ascii_digit() || b".-".contains(&it);
+        |it: u8| it.is_ascii_lowercase() || it.is_ascii_digit() || matches!(it, b'.' | b'-');
     if host.is_empty() || host.len() > 253 || !host.bytes().all(is_host_byte) {
         return None;
     }
@@ -73,12 +98,9 @@ fn address(word: &str, is_expected: impl FnOnce() -> bool) -> Option<Address> {
 }
 
 fn is_address_name(name: &str) -> bool {
-    let name = name.trim_end_matches([':', 's', 'S']).as_bytes();
-    ADDRESS_NAMES.split_whitespace().any(|ending| {
-        let ending = ending.trim_end_matches('s').as_bytes();
-        let start = name.len().checked_sub(ending.len());
-        start.is_some_and(|at| name[at..].eq_ignore_ascii_case(ending))
-    })
+    let name = name.to_ascii_lowercase();
+    let name = name.trim_end_matches([':', 's']);
+    ADDRESS_NAMES.iter().any(|it| name.ends_with(it))
 }
 
 fn is_about_other_hosts(name: &str) -> bool {

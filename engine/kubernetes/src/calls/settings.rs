@@ -44,15 +44,17 @@ fn items(value: &Value) -> impl Iterator<Item = &Value> {
 }
 
 impl Settings {
-    /// `fields` is a sequence of JSON objects, each with one field of a container or a volume.
+    /// `fields` is a sequence of JSON objects, each with one field of a container or a volume, and followed by a comma.
     pub(crate) fn read(fields: &[u8]) -> Self {
         let (mut settings, mut variables) = (Self::default(), BTreeMap::new());
-        let fields = serde_json::Deserializer::from_slice(fields).into_iter::<Value>();
-        let fields: Vec<Value> = fields.map_while(Result::ok).collect();
-        for variable in fields.iter().flat_map(|it| items(&it["env"])) {
+        // Unlike the generic `from_slice`, this parser is optimized in the profiles `dev` and `quick`, too.
+        let fields: Value = format!("[{}{{}}]", String::from_utf8_lossy(fields))
+            .parse()
+            .unwrap_or_default();
+        for variable in items(&fields).flat_map(|it| items(&it["env"])) {
             settings.add_variable(variable, &mut variables);
         }
-        for field in &fields {
+        for field in items(&fields) {
             settings.add_arguments(&field["command"], &variables);
             settings.add_arguments(&field["args"], &variables);
             let whole = items(&field["envFrom"]).map(|it| &it["configMapRef"]);
@@ -136,9 +138,11 @@ fn expand(text: &str, variables: &BTreeMap<String, String>) -> String {
 impl ConfigMap {
     /// `None` if it has no data.
     pub(crate) fn read(name: &str, json: &[u8]) -> Option<Self> {
-        let data: BTreeMap<String, Value> =
-            serde_json::from_slice(value_at(json, &["data"])?).ok()?;
-        let keys = data.iter().filter_map(|(key, value)| {
+        let data: Value = str::from_utf8(value_at(json, &["data"])?)
+            .ok()?
+            .parse()
+            .ok()?;
+        let keys = data.as_object()?.iter().filter_map(|(key, value)| {
             let found = configured(key, value.as_str()?, || {
                 format!("key {key} of ConfigMap {name}")
             });

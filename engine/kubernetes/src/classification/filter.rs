@@ -145,7 +145,7 @@ impl<'a> Filter<'a> {
 
     fn setting(&mut self, key: &[u8]) -> Option<&'a [u8]> {
         let value = self.cursor.value()?;
-        for part in [b"{", key, b":", value, b"}"] {
+        for part in [b"{", key, b":", value, b"},"] {
             self.out.settings.extend_from_slice(part);
         }
         Some(value)
