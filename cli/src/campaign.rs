@@ -10,6 +10,7 @@ pub(crate) use jobs::{bar, jobs};
 use crate::scenario_world::{RunnableScenario, ScenarioRunner};
 use quorate_chaos::outcome::{RunOutcome, RunSeries, Verdict};
 use quorate_chaos::results::{ScenarioRuns, seeds_to_show};
+use quorate_chaos::suite::next_seeds;
 use schedule::{RunPlace, RunSchedule};
 use std::sync::Mutex;
 
@@ -19,25 +20,93 @@ pub(crate) struct ScenarioSeeds<'a> {
     pub(crate) seeds: &'a [u64],
 }
 
+/// Which seeds a scenario runs with.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum SeedPlan {
+    Exactly(Vec<u64>),
+    /// For a failure of the standard suite: see [`next_seeds`].
+    AsNeeded,
+}
+
 /// Runs each scenario with its seeds, and repeats the seeds that reports show: the hashes of both runs
-/// must be equal. `progress` is called after each run that is not a repetition.
+/// must be equal. `progress` is called after each run that is not a repetition, with the number of runs that
+/// are planned so far.
 pub(crate) fn run_scenarios(
     scenarios: &[RunnableScenario],
-    seeds: &[Vec<u64>],
+    plans: &[SeedPlan],
     jobs: usize,
-    progress: &(dyn Fn(&RunOutcome) + Sync),
+    progress: &(dyn Fn(&RunOutcome, usize) + Sync),
 ) -> Vec<ScenarioRuns> {
-    let first = |run: RunOutcome| {
-        progress(&run);
-        without_notes(run)
+    let mut planned = 0;
+    let mut play = |seeds: &[Vec<u64>], keep: fn(RunOutcome) -> RunOutcome| {
+        planned += seeds.iter().map(Vec::len).sum::<usize>();
+        run_all(&with_seeds(scenarios, seeds), jobs, &|run| {
+            progress(&run, planned);
+            keep(run)
+        })
     };
-    let runs = run_all(&with_seeds(scenarios, seeds), jobs, &first);
-    // Their worlds are started anew, so that this is repeated, too.
-    let shown: Vec<Vec<u64>> = runs.iter().map(|runs| seeds_to_show(runs)).collect();
-    let again = run_all(&with_seeds(scenarios, &shown), jobs, &|run| run);
-    let all = scenarios.iter().zip(runs).zip(again);
-    all.map(|((scenario, runs), again)| compared_runs(scenario, runs, again))
+    let exact = plans.iter().map(|plan| match plan {
+        SeedPlan::Exactly(seeds) => seeds.clone(),
+        SeedPlan::AsNeeded => Vec::new(),
+    });
+    let mut runs = play(&exact.collect::<Vec<_>>(), without_notes);
+    // Most failures need one or two seeds, so repeating the first one would take about half of the time again.
+    let mut whole = play(&needed_seeds(scenarios, plans, &runs), |run| run);
+    let mut new = whole.clone();
+    while new.iter().any(|runs| !runs.is_empty()) {
+        for (runs, new) in runs.iter_mut().zip(new) {
+            runs.extend(new.into_iter().map(without_notes));
+        }
+        new = play(&needed_seeds(scenarios, plans, &runs), without_notes);
+    }
+    // One failure is repeated all the same, so that every campaign compares hashes.
+    if let Some(first) = whole.iter_mut().find(|runs| !runs.is_empty()) {
+        first.clear();
+    }
+    let shown = shown_runs(scenarios, &runs, whole, jobs);
+    let all = scenarios.iter().zip(runs).zip(shown);
+    all.map(|((scenario, runs), shown)| compared_runs(scenario, runs, shown))
         .collect()
+}
+
+/// The next seeds of the scenarios that get them as needed.
+fn needed_seeds(
+    scenarios: &[RunnableScenario],
+    plans: &[SeedPlan],
+    runs: &[Vec<RunOutcome>],
+) -> Vec<Vec<u64>> {
+    let all = scenarios.iter().zip(plans).zip(runs);
+    let seeds = all.map(
+        |((scenario, plan), runs)| match (plan, scenario.runner.model()) {
+            (SeedPlan::AsNeeded, Some(model)) => next_seeds(model.scenario(), runs).collect(),
+            _ => Vec::new(),
+        },
+    );
+    seeds.collect()
+}
+
+/// The runs that reports show, with their notes. Those that `whole` lacks are made again in worlds that are started
+/// anew, so that the start is repeated, too.
+fn shown_runs(
+    scenarios: &[RunnableScenario],
+    runs: &[Vec<RunOutcome>],
+    whole: Vec<Vec<RunOutcome>>,
+    jobs: usize,
+) -> Vec<Vec<RunOutcome>> {
+    let shown: Vec<Vec<u64>> = runs.iter().map(|runs| seeds_to_show(runs)).collect();
+    let mut missing = shown.clone();
+    for (seeds, whole) in missing.iter_mut().zip(&whole) {
+        seeds.retain(|seed| whole.iter().all(|run| run.seed != *seed));
+    }
+    let again = run_all(&with_seeds(scenarios, &missing), jobs, &|run| run);
+    let all = whole.into_iter().zip(again).zip(shown);
+    let all = all.map(|((mut runs, again), seeds)| {
+        runs.extend(again);
+        runs.retain(|run| seeds.contains(&run.seed));
+        runs.sort_by_key(|run| seeds.iter().position(|seed| *seed == run.seed));
+        runs
+    });
+    all.collect()
 }
 
 fn with_seeds<'a>(
@@ -205,8 +274,9 @@ pub(crate) mod tests {
     fn result_is_independent_of_the_thread_count() {
         let scenarios = [prepared(run), prepared(run)];
         let all = [50, 20].map(|most| (1..=most).collect::<Vec<u64>>());
-        let one = run_scenarios(&scenarios, &all, 1, &|_| {});
-        let many = run_scenarios(&scenarios, &all, 7, &|_| {});
+        let plans = all.clone().map(SeedPlan::Exactly);
+        let one = run_scenarios(&scenarios, &plans, 1, &|_, _| {});
+        let many = run_scenarios(&scenarios, &plans, 7, &|_, _| {});
         assert_eq!(one, many);
         let seeds_of = |runs: &[RunOutcome]| runs.iter().map(|run| run.seed).collect::<Vec<_>>();
         for (runs, seeds) in one.iter().zip(&all) {
@@ -218,8 +288,9 @@ pub(crate) mod tests {
     #[test]
     fn progress_is_called_once_for_each_run() {
         let sum = AtomicU64::new(0);
-        let seeds: Vec<u64> = (1..=20).collect();
-        run_scenarios(&[prepared(run)], &[seeds], 4, &|run| {
+        let seeds = SeedPlan::Exactly((1..=20).collect());
+        run_scenarios(&[prepared(run)], &[seeds], 4, &|run, planned| {
+            assert_eq!(planned, 20);
             sum.fetch_add(run.seed, Ordering::Relaxed);
         });
         assert_eq!(sum.into_inner(), 210);
@@ -233,7 +304,7 @@ pub(crate) mod tests {
             ..run(seed)
         });
         assert_eq!(run_twice(&unstable, 1).verdict, Verdict::Nondeterministic);
-        let all = run_scenarios(&[unstable], &[vec![1, 2]], 1, &|_| {});
+        let all = run_scenarios(&[unstable], &[SeedPlan::Exactly(vec![1, 2])], 1, &|_, _| {});
         assert_eq!(all[0].runs[0].verdict, Verdict::Nondeterministic);
         assert_eq!(all[0].shown[0].verdict, Verdict::Nondeterministic);
         assert_eq!(all[0].runs[1].verdict, Verdict::Pass);

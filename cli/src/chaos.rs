@@ -106,8 +106,9 @@ fn source(args: &ChaosArgs) -> Result<(CampaignSource, Vec<CheckedInput>), Exit>
 
 fn run_campaign(args: &ChaosArgs, scenarios: &[RunnableScenario]) -> ChaosCampaign {
     let seeds = seeds::seeds(args, scenarios);
-    let bar = bar(args, seeds.iter().map(Vec::len).sum());
-    let progress = |run: &RunOutcome| {
+    let bar = bar(args, 0);
+    let progress = |run: &RunOutcome, planned: usize| {
+        bar.set_length(planned as u64);
         bar.set_message(plain(&run.scenario));
         bar.inc(1);
     };

@@ -122,7 +122,7 @@ pub(crate) fn prepare(
             left_out: omitted.clone(),
             #[cfg(feature = "reports")]
             cluster: Some(Arc::clone(&cluster)),
-            runner: Box::new(ready),
+            runner: Box::new(ready.with_risks()),
         }
     };
     let prepared = failures.into_iter().map(runnable).collect();

@@ -93,6 +93,48 @@ fn chaos_writes_the_suite_as_scenarios_and_overwrites_nothing() {
 }
 
 #[test]
+fn default_seeds_go_to_the_failure_near_its_objective_with_any_threads_or_shards() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+    let manifest = "apiVersion: quorate.dev/v1
+kind: Cluster
+metadata: { name: desk }
+spec:
+  kubernetes: { version: 1.35.2, etcd: { heartbeat: 300ms } }
+  providers: [{ name: htz, type: hetzner, credentials: { env: HCLOUD_TOKEN } }]
+  nodePools:
+    - { name: cp, provider: htz, region: nbg1, machineType: cx33, image: debian-12, count: 1, roles: [control-plane] }
+    - { name: apps, provider: htz, region: nbg1, machineType: cx33, image: debian-12, count: 2, roles: [worker] }
+  workloads: [{ name: billing, replicas: 1, requests: { cpu: 500m, memory: 512Mi } }]
+  resilience: { rto: 7m }
+";
+    std::fs::write(path("desk.yaml"), manifest).unwrap();
+    let chaos = |report: &str, more: &[&str]| {
+        let failures = ["--failure", "node-apps", "--failure", "leader-killed"];
+        let (manifest, report) = (path("desk.yaml"), path(report));
+        let output = quorate(
+            &[
+                &["chaos", &manifest, "--json", &report],
+                &failures[..],
+                more,
+            ]
+            .concat(),
+        );
+        assert_eq!(output.status.code(), Some(0), "{output:?}");
+    };
+    chaos("whole.json", &["--jobs", "1"]);
+    chaos("1.json", &["--jobs", "3", "--shard", "1/2"]);
+    chaos("2.json", &["--jobs", "3", "--shard", "2/2"]);
+    let shards = [path("1.json"), path("2.json")];
+    let merged = quorate(&["chaos", "--merge", &shards[0], &shards[1], "--json", "-"]);
+    let whole = std::fs::read_to_string(path("whole.json")).unwrap();
+    assert_eq!(out(&merged), whole);
+    let report: Value = serde_json::from_str(&whole).unwrap();
+    let runs = [0, 1].map(|at| report["summary"]["scenarios"][at]["runs"].as_u64().unwrap());
+    assert!(runs[0] > 2 && runs[1] == 2, "{runs:?}");
+}
+
+#[test]
 fn failures_are_chosen_by_name() {
     let misspelt = quorate(&["chaos", CLUSTER, "--failure", "names-cg"]);
     assert_eq!(misspelt.status.code(), Some(3));

@@ -56,7 +56,7 @@ pub(crate) struct ChaosArgs {
     /// Simulate everything (`model`), or run the real name server in a simulated network (`wire`)
     #[arg(long, visible_alias = "rung", value_enum, default_value = "model")]
     pub(crate) world: ScenarioWorld,
-    /// Run seeds 1 to N [default: the number in the scenario]
+    /// Run seeds 1 to N [default: as in the scenario; for a manifest, as needed]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     pub(crate) seeds: Option<u64>,
     /// Run only this seed

@@ -1,25 +1,31 @@
 //! Which seeds of each scenario are run here.
 
 use crate::args::ChaosArgs;
+use crate::campaign::SeedPlan;
 use crate::scenario_world::RunnableScenario;
 
 /// The seeds of each scenario. A shard has every seed of so many. All failures of a manifest have the same
-/// ones, because their runs share worlds; other files begin elsewhere, so that no shard is idle.
-pub(super) fn seeds(args: &ChaosArgs, scenarios: &[RunnableScenario]) -> Vec<Vec<u64>> {
+/// ones, because their runs share worlds; other files begin elsewhere, so that no shard is idle. If the next seeds
+/// of a failure depend on its earlier runs, one shard has all of them.
+pub(super) fn seeds(args: &ChaosArgs, scenarios: &[RunnableScenario]) -> Vec<SeedPlan> {
+    let is_here = |place: usize| args.shards.shard.is_none_or(|it| it.has(place as u64));
     let mut files: Vec<&str> = Vec::new();
     let mut all = Vec::new();
-    for scenario in scenarios {
+    for (at, scenario) in scenarios.iter().enumerate() {
         let known = files.iter().position(|file| *file == scenario.file);
         let file = known.unwrap_or_else(|| {
             files.push(&scenario.file);
             files.len() - 1
         });
-        let mut seeds = chosen(args, scenario);
-        let mut place = file as u64..;
-        if let Some(shard) = args.shards.shard {
-            seeds.retain(|_| place.next().is_some_and(|place| shard.has(place)));
-        }
-        all.push(seeds);
+        let is_open = scenario.demand.is_some() && args.seed.or(args.seeds).is_none();
+        all.push(match is_open {
+            true if is_here(at) => SeedPlan::AsNeeded,
+            true => SeedPlan::Exactly(Vec::new()),
+            false => {
+                let seeds = chosen(args, scenario).into_iter().zip(file..);
+                SeedPlan::Exactly(seeds.filter(|it| is_here(it.1)).map(|it| it.0).collect())
+            }
+        });
     }
     all
 }
@@ -39,6 +45,17 @@ mod tests {
     use super::*;
     use crate::campaign::tests::{prepared, run};
     use crate::chaos::tests::args;
+    use quorate_chaos::suite::FailureDemand;
+    use quorate_manifest::time::Span;
+
+    fn exact(line: &str, scenarios: &[RunnableScenario]) -> Vec<Vec<u64>> {
+        let plans = seeds(&args(line), scenarios).into_iter();
+        let lists = plans.map(|plan| match plan {
+            SeedPlan::Exactly(seeds) => seeds,
+            SeedPlan::AsNeeded => panic!("{line}"),
+        });
+        lists.collect()
+    }
 
     fn scenario(file: &str, first_seed: u64) -> RunnableScenario {
         RunnableScenario {
@@ -51,7 +68,7 @@ mod tests {
 
     #[test]
     fn seeds_come_from_the_command_line_or_the_scenario() {
-        let seeds = |line: &str| seeds(&args(line), &[scenario("a", 1), scenario("a", 7)]);
+        let seeds = |line: &str| exact(line, &[scenario("a", 1), scenario("a", 7)]);
         assert_eq!(seeds("quorate chaos a"), [[1, 2, 3], [7, 8, 9]]);
         assert_eq!(seeds("quorate chaos a --seeds 1"), [[1], [7]]);
         assert_eq!(seeds("quorate chaos a --seed 9"), [[9], [9]]);
@@ -62,11 +79,26 @@ mod tests {
         let scenarios = [scenario("a", 1), scenario("a", 1), scenario("b", 1)];
         let shard = |number: u64| {
             let line = format!("quorate chaos a --json - --seeds 5 --shard {number}/3");
-            seeds(&args(&line), &scenarios)
+            exact(&line, &scenarios)
         };
         assert_eq!(shard(1), [vec![1, 4], vec![1, 4], vec![3]]);
         assert_eq!(shard(2), [vec![2, 5], vec![2, 5], vec![1, 4]]);
         assert_eq!(shard(0), shard(3));
         assert_eq!(shard(3), [vec![3], vec![3], vec![2, 5]]);
+    }
+
+    #[test]
+    fn failures_get_seeds_as_needed_in_one_shard_unless_the_user_gives_a_number() {
+        let failures = [1, 1].map(|first_seed| RunnableScenario {
+            demand: Some(FailureDemand {
+                asked: true,
+                within: Span::ZERO,
+            }),
+            ..scenario("a", first_seed)
+        });
+        assert_eq!(exact("quorate chaos a --seeds 2", &failures), [[1, 2]; 2]);
+        assert_eq!(exact("quorate chaos a --seed 9", &failures), [[9]; 2]);
+        let shard = seeds(&args("quorate chaos a --json - --shard 2/2"), &failures);
+        assert_eq!(shard, [SeedPlan::Exactly(Vec::new()), SeedPlan::AsNeeded]);
     }
 }

@@ -34,12 +34,13 @@ pub(crate) fn advice(
     let played: Vec<_> = scenarios.iter().zip(&campaign.suites).collect();
     let mut out = String::new();
     for suite in played.chunk_by(|(one, _), (next, _)| one.file == next.file) {
-        let (first, first_runs) = suite[0];
+        let (first, _) = suite[0];
         let Some(manifest) = &first.cluster else {
             continue;
         };
         let file = files.iter().find(|file| file.name == first.file);
-        let [_, seeds] = seeds_of(first_runs);
+        let seeds = suite.iter().flat_map(|(_, runs)| seeds_of(runs));
+        let seeds = seeds.max_by_key(Vec::len).unwrap_or_default();
         let mut advised = AdvisedManifest {
             trial: SuiteTrial::of(manifest, &seeds),
             text: file.and_then(|file| ManifestText::of(file, args.cluster.as_deref())),

@@ -1,5 +1,6 @@
 //! Plays scenarios in the simulated world: runs and their outcomes, the standard suite, searches, and their results.
 
+pub mod evaluator;
 pub mod outcome;
 pub mod rehearsal;
 pub mod results;

@@ -11,17 +11,19 @@ mod conclude;
 mod cost;
 mod evaluate;
 mod evidence;
+mod forecast;
 mod model;
 mod outages;
 mod series;
 mod share;
 mod timeline;
 mod validate;
+mod worst_nodes;
 
 pub use assumptions::assumptions;
 pub use clients::{client_retries, client_systems};
 pub use conclude::{RunFacts, check, conclude, validity};
-pub(crate) use evaluate::name as expectation_name;
+pub(crate) use evaluate::{allowance, name as expectation_name};
 pub use evaluate::{expectation_of, find_outcome};
 pub use evidence::{
     ClientEvidence, InjectedFault, PlayedPhase, RunEvidence, SkippedFault, unsteady,
@@ -31,9 +33,11 @@ pub(crate) use model::longer_caching;
 pub use timeline::{DueFault, ScenarioTimeline, TimelineStep};
 pub use validate::validate;
 pub(crate) use validate::{can_be_simulated, is_valid_with};
+pub(crate) use worst_nodes::MOST_NODES;
 
 use crate::outcome::RunOutcome;
 use crate::scenario::Scenario;
+use forecast::LossForecast;
 use model::{ModelRun, StartSettings};
 use quorate_manifest::manifest::Manifest;
 use std::collections::BTreeMap;
@@ -50,6 +54,7 @@ pub struct PreparedScenario {
     finding_codes: Vec<&'static str>,
     start: Arc<StartSettings>,
     is_recorded: bool,
+    finds_risks: bool,
 }
 
 impl PreparedScenario {
@@ -81,6 +86,7 @@ impl PreparedScenario {
             changed_manifests: others,
             finding_codes: codes,
             is_recorded: false,
+            finds_risks: false,
         }
     }
 
@@ -89,6 +95,17 @@ impl PreparedScenario {
     pub fn recorded(self) -> Self {
         Self {
             is_recorded: true,
+            ..self
+        }
+    }
+
+    /// The same, whose runs name the workloads [at risk](crate::outcome::RunDiagnosis::at_risk). Nothing else differs.
+    #[must_use]
+    pub fn with_risks(self) -> Self {
+        // In a planned change, the pods have left a machine before it is lost.
+        let finds_risks = self.scenario.phases.iter().all(|it| it.changes.is_empty());
+        Self {
+            finds_risks,
             ..self
         }
     }
@@ -139,6 +156,23 @@ impl PreparedScenario {
             "{} starts in another world",
             self.scenario.name
         );
-        ModelRun::new(self, world).run()
+        let target = worst_nodes::target(&self.scenario).filter(|_| self.scenario.worst_nodes);
+        if target.is_none() && !self.finds_risks {
+            return ModelRun::new(self, world).run();
+        }
+        let mut forecast = LossForecast::of(world.world(), &self.manifest);
+        let mut run = match target {
+            Some(target) => worst_nodes::run(self, world, target, &mut forecast),
+            None => ModelRun::new(self, world).run(),
+        };
+        if let Some(loss) = run
+            .diagnosis
+            .aftermath
+            .as_ref()
+            .filter(|_| self.finds_risks)
+        {
+            run.diagnosis.at_risk = forecast.at_risk(&loss.machines, &self.scenario);
+        }
+        run
     }
 }

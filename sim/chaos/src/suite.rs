@@ -1,7 +1,7 @@
 //! The standard suite: the failures that every cluster meets, as scenarios made from its manifest.
 //!
 //! A pure function of the manifest. Clients are those of its workloads and entry points, and `resilience` says what they may
-//! notice. Each scenario is one that a user could have written. Knows no world and no verdict.
+//! notice. Each scenario is one that a user could have written. Only the choice of seeds knows verdicts.
 
 mod cause;
 mod clients;
@@ -16,6 +16,7 @@ mod partitions;
 mod providers;
 mod replacements;
 mod scenario;
+mod seeds;
 mod storage;
 #[cfg(test)]
 mod tests;
@@ -25,6 +26,7 @@ pub(crate) use clients::clients;
 pub use domains::outage_faults;
 pub use left_out::left_out;
 pub(crate) use operations::next_patch;
+pub use seeds::next_seeds;
 pub(crate) use storage::can_move_replicas;
 
 use crate::scenario::Scenario;
@@ -39,10 +41,10 @@ use scenario::ScenarioParts;
 use serde_json::{Map, Value};
 use std::sync::Arc;
 
-/// Runs of a whole suite, by default: less than a minute on two cores for a cluster of ten nodes.
+/// The runs of a whole suite by default, if each failure needs all its seeds.
 const RUNS: usize = 1_300;
 
-/// The fewest and the most seeds of a failure, by default.
+/// The bounds for the number of seeds in the scenario of a failure.
 const SEEDS: (usize, usize) = (10, 100);
 
 /// A failure of the suite.

@@ -6,7 +6,6 @@
 
 mod aftermath;
 mod ceph;
-mod evaluator;
 mod input;
 mod loss_trial;
 mod luck;
@@ -33,6 +32,7 @@ pub use taint_order::TaintOrder;
 pub use volumes::{PlacedVolume, VolumeRebuild, VolumeReplicas, VolumeState};
 
 use crate::design::{Design, LostParts};
+use quorate_chaos::evaluator::evaluator;
 use quorate_impact::evaluator::Evaluator;
 use quorate_model::topology::MeshFull;
 use quorate_placement::{Cluster, NodeId, NodeState, Pod, TemplateId};
@@ -111,7 +111,13 @@ impl PodPlacement {
         }
         placement.deploy();
         placement.provision();
-        placement.evaluator = Arc::new(evaluator::evaluator(design, &placement));
+        placement.evaluator = Arc::new(evaluator(
+            &design.manifest,
+            &placement.cluster,
+            design.nodes().len(),
+            |template| Some(template.0),
+            |workload| placement.running_pods(workload).collect(),
+        ));
         placement
     }
 

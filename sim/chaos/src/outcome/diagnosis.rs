@@ -36,6 +36,13 @@ pub struct RunDiagnosis {
     /// For a failure of a standard suite: what [`crate::suite::left_out`] says of that suite.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<String>,
+    /// With `worstNodes`: the nodes whose loss matters and was not simulated.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub untested_nodes: Vec<String>,
+    /// The workloads that the first loss would keep down for too long if their pods were on other nodes, as they may
+    /// be with another seed.
+    #[serde(skip)]
+    pub at_risk: BTreeSet<String>,
     /// What the table is compared with; none if the first phase began with no loss.
     #[serde(skip)]
     pub aftermath: Option<Box<LossAftermath>>,

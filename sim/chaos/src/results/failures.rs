@@ -77,7 +77,11 @@ impl SuiteResult<'_> {
     /// For a terminal: the table, and a run to look at for each failure that does not hold.
     pub(super) fn write(&self, out: &mut String, width: Width) {
         let (first, _) = &self.rows[0];
-        let runs = count_text(first.runs.len(), "run");
+        let counts = || self.rows.iter().map(|(suite, _)| suite.runs.len());
+        let runs = match counts().min().zip(counts().max()) {
+            Some((fewest, most)) if fewest < most => format!("{fewest} to {most} runs"),
+            _ => count_text(first.runs.len(), "run"),
+        };
         let _ = writeln!(out, "{}, {runs} of each failure\n", plain(&first.file));
         out.push_str(&table(&self.table(0), width));
         for line in wrapped(CAPTION, width.columns().unwrap_or(usize::MAX)) {

@@ -2,9 +2,11 @@
 
 use super::ChaosCampaign;
 use crate::outcome::RunDiagnosis;
+use crate::run::MOST_NODES;
 use quorate_manifest::manifest::UnknownInput;
 use quorate_manifest::text::count_text;
 use quorate_pages::{PageBlock, PageSection};
+use quorate_world::obstacle::some_names;
 use std::collections::BTreeSet;
 
 pub(super) const NOT_TESTED: &str = "Not tested";
@@ -58,13 +60,24 @@ pub(super) fn assumptions(campaign: &ChaosCampaign) -> BTreeSet<String> {
         .collect()
 }
 
-/// A statement for each failure that a standard suite omits.
+/// A statement for each failure that a standard suite omits, and one for the nodes that it does.
 pub(super) fn not_tested(campaign: &ChaosCampaign) -> BTreeSet<String> {
-    campaign
-        .diagnoses()
-        .flat_map(|it| &it.left_out)
-        .cloned()
-        .collect()
+    let left_out = campaign.diagnoses().flat_map(|it| &it.left_out).cloned();
+    let nodes = untested_nodes(campaign);
+    let nodes = (!nodes.is_empty()).then(|| {
+        format!(
+            "the loss of {}; seed 1 simulates the {MOST_NODES} worst nodes of each pool, and \
+             `quorate report` evaluates all nodes",
+            some_names(nodes)
+        )
+    });
+    left_out.chain(nodes).collect()
+}
+
+/// Other seeds have other pods on the nodes, so only the lowest one counts.
+fn untested_nodes(campaign: &ChaosCampaign) -> BTreeSet<&String> {
+    let nodes = campaign.diagnoses().flat_map(|it| &it.untested_nodes);
+    nodes.collect()
 }
 
 /// The same for the complete results, which also say that a move to a second account proves no exit.
@@ -91,6 +104,10 @@ pub(super) fn reservations(campaign: &ChaosCampaign) -> Vec<String> {
         texts.push(format!("The result is unknown for {parts} of the input."));
     } else if !others.is_empty() {
         texts.push(format!("Quorate does not understand {parts} of the input."));
+    }
+    if let count @ 1.. = untested_nodes(campaign).len() {
+        let nodes = count_text(count, "node");
+        texts.push(format!("The result does not cover the loss of {nodes}."));
     }
     texts
 }

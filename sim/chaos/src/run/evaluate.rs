@@ -143,6 +143,15 @@ pub fn expectation_of(outcome: &ExpectationOutcome, scenario: &Scenario) -> Opti
     expected.position(|expected| name(expected) == outcome.name)
 }
 
+/// The bound that an outcome was compared with, in its unit; of two, the upper one.
+pub(crate) fn allowance(outcome: &ExpectationOutcome, scenario: &Scenario) -> Option<u64> {
+    let Some(expected) = expectation_of(outcome, scenario).map(|at| &scenario.expect[at]) else {
+        return phase_goals::phase_of(outcome, scenario).map(|phase| phase.duration.0.as_ms());
+    };
+    let amount = expected.at_most.as_ref().or(expected.at_least.as_ref())?;
+    bound(expected.measure, amount)
+}
+
 /// The name of an expectation in reports.
 pub(crate) fn name(expected: &Expectation) -> String {
     let mut name = match expected.measure {

@@ -15,6 +15,7 @@ mod workloads;
 pub(crate) use manifest::{can_be_simulated, is_valid_with};
 
 use super::evaluate::bound;
+use super::worst_nodes;
 use crate::scenario::{Expectation, Scenario, ScenarioMeasure, ScenarioStart};
 use quorate_manifest::diagnostic::{Finding, Path, nearest};
 use quorate_manifest::manifest::Manifest;
@@ -29,6 +30,7 @@ pub fn validate(scenario: &Scenario, manifest: &Manifest) -> Vec<Finding> {
         found: Vec::new(),
     };
     rules.phases();
+    rules.worst_nodes();
     rules.clients();
     limits::validate(scenario, &mut rules.found);
     for (at, expected) in scenario.expect.iter().enumerate() {
@@ -124,6 +126,17 @@ impl ScenarioValidator<'_> {
             for (number, change) in phase.changes.iter().enumerate() {
                 self.change(change, &at.field("changes").index(number));
             }
+        }
+    }
+
+    fn worst_nodes(&mut self) {
+        if self.scenario.worst_nodes && worst_nodes::target(self.scenario).is_none() {
+            let message =
+                "`worstNodes` needs a first fault that hits one machine of a pool or role";
+            let fix =
+                "give the first fault `where: { pool: NAME, pick: one }`, or remove `worstNodes`";
+            let path = Path::root().field("worstNodes");
+            self.error("fault-incomplete", &path, message, fix);
         }
     }
 

@@ -32,6 +32,11 @@ pub struct Scenario {
     /// The seed of the first run. Later runs use consecutive seeds.
     #[serde(default = "default_first_seed", skip_serializing_if = "is_first")]
     pub first_seed: u64,
+    /// Makes the first fault, which must have `pick: one` and a `pool` or `role`, hit the nodes whose loss is worst.
+    /// Seed 1 simulates each of them separately. Other seeds choose at random, unless one node is predicted to miss
+    /// `workload-down`. Drills and `--world wire` always choose at random.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub worst_nodes: bool,
     /// The state at the start of the first phase.
     #[serde(default)]
     pub start: ScenarioStart,

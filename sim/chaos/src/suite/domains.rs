@@ -102,7 +102,7 @@ fn lost_places(
     known.into_iter().map(failure).collect()
 }
 
-/// One machine of each pool, another one with each seed.
+/// One machine of each pool at a time. The run chooses which.
 fn lost_machines(topology: &Topology) -> Vec<Failure> {
     let pools = topology.manifest.spec.node_pools.iter().enumerate();
     let failure = |(at, pool): (usize, &NodePool)| {

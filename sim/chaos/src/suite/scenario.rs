@@ -79,6 +79,10 @@ pub(super) struct ScenarioParts<'a> {
 }
 
 impl Failure {
+    fn loses_one_node(&self) -> bool {
+        matches!(self.faults.as_slice(), [only] if only["where"]["pick"] == "one")
+    }
+
     /// The providers whose names it takes, if they have any.
     fn silenced_providers(&self) -> Vec<&str> {
         let silences = |fault: &&Value| {
@@ -125,6 +129,7 @@ impl ScenarioParts<'_> {
                 FailureCourse::Advisory => ADVISORY_SEEDS,
                 _ => self.seeds,
             },
+            "worstNodes": failure.loses_one_node(),
             "orchestrator": {"patience": text(Span::from_secs(DEFAULT_REPAIR_TIMEOUT_S))},
             "clients": clients,
             "phases": self.phases(failure, caching),
@@ -238,12 +243,12 @@ impl ScenarioParts<'_> {
     }
 }
 
-/// The fields of a document, without empty lists.
+/// The fields of a document, without empty lists and switches that are off.
 fn object(document: Value) -> Map<String, Value> {
     let Value::Object(mut fields) = document else {
         unreachable!("a scenario has fields")
     };
-    fields.retain(|_, value| value.as_array().is_none_or(|items| !items.is_empty()));
+    fields.retain(|_, value| *value != json!([]) && *value != false);
     fields
 }
 

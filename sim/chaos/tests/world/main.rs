@@ -40,3 +40,4 @@ mod suite;
 mod surge;
 mod swarm;
 mod taints;
+mod worst_nodes;

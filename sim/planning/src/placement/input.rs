@@ -2,6 +2,7 @@
 //! requests.
 
 use crate::design::Design;
+use quorate_chaos::evaluator::pods_stay;
 use quorate_manifest::manifest::{Domain, Role, Spread, Storage, WhenUnsatisfiable, Workload};
 use quorate_model::scheduling::{pod_template, spreads, topology_node};
 use quorate_placement::{self as placement, Cluster, NodeState, ResourceList, TemplateId};
@@ -111,8 +112,7 @@ impl SchedulerInput {
                     .find(|it| it.when_unsatisfiable == WhenUnsatisfiable::DoNotSchedule),
                 data: workload.data.map(|data| data.size.0),
                 is_daemon_set: workload.is_daemon_set(),
-                stays: workload.stays_without_data()
-                    || (workload.data.is_some() && !manifest.spec.moves_volumes_by_force()),
+                stays: pods_stay(&manifest.spec, workload),
             }
         });
         let requests = asks.collect();
@@ -136,8 +136,7 @@ impl SchedulerInput {
         !self.requests[pod.template.0].is_daemon_set
     }
 
-    /// Whether the pods of a workload stay on a lost node. Kubernetes replaces no pod of a StatefulSet
-    /// that may still run; only Longhorn deletes such pods itself.
+    /// Whether the pods of a workload stay on a lost node.
     pub(crate) fn pods_stay(&self, workload: usize) -> bool {
         self.requests[workload].stays
     }

@@ -14,14 +14,31 @@ pub(super) fn phase_goals(
     played.filter_map(|(phase, played)| Some(outcome(phase, phase.until?, played)))
 }
 
-fn outcome(phase: &ScenarioPhase, goal: PhaseGoal, played: &PlayedPhase) -> ExpectationOutcome {
+/// The phase that an outcome belongs to.
+pub(super) fn phase_of<'a>(
+    outcome: &ExpectationOutcome,
+    scenario: &'a Scenario,
+) -> Option<&'a ScenarioPhase> {
+    let mut phases = scenario.phases.iter();
+    phases.find(|phase| {
+        phase
+            .until
+            .is_some_and(|goal| name(phase, goal) == outcome.name)
+    })
+}
+
+fn name(phase: &ScenarioPhase, goal: PhaseGoal) -> String {
     let what = match goal {
         PhaseGoal::Served => "clients served",
         PhaseGoal::Available => "clients served and data available",
         PhaseGoal::Working => "clients served and everything working",
         PhaseGoal::Converged => "as desired",
     };
-    let name = format!("{what} in \"{}\" <= {}", phase.name, phase.duration);
+    format!("{what} in \"{}\" <= {}", phase.name, phase.duration)
+}
+
+fn outcome(phase: &ScenarioPhase, goal: PhaseGoal, played: &PlayedPhase) -> ExpectationOutcome {
+    let name = name(phase, goal);
     if !played.may_end_early {
         let reason = "phases cannot end early in a drill or with `--world wire`";
         return without_value(name, Verdict::Skipped, reason);

@@ -99,6 +99,10 @@ impl StartedWorld {
         started
     }
 
+    pub(in crate::run) fn seed(&self) -> u64 {
+        self.seed
+    }
+
     /// The world before any fault.
     #[must_use]
     pub fn world(&self) -> &SimWorld {

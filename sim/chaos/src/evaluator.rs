@@ -1,0 +1,115 @@
+//! Describes a manifest's cluster to the evaluator of `quorate_impact`, which also judges dumps. The failure table
+//! and simulated runs both use it, each with its own placement of the pods.
+
+use quorate_impact::evaluator::{Behavior, BlockingWebhook, Evaluator, Replacement, VolumeMove};
+use quorate_manifest::manifest::{Cluster, Manifest, Workload};
+use quorate_placement::{self as placement, NodeId, NodeState, Pod, TemplateId, label};
+use quorate_rules::ZoneHealth;
+use quorate_world::kube::KubeSettings;
+use std::collections::BTreeMap;
+
+/// How the cluster reacts by itself: no Node is deleted, and no pool grows. Losses may name the first `nodes`
+/// nodes, even deleted ones. `workload_of` gives the index of a template's workload, and `running_pods` the pods of the
+/// workload at an index.
+pub fn evaluator(
+    manifest: &Manifest,
+    cluster: &placement::Cluster,
+    nodes: usize,
+    workload_of: impl Fn(TemplateId) -> Option<usize>,
+    running_pods: impl Fn(usize) -> Vec<Pod>,
+) -> Evaluator {
+    let (spec, settings) = (&manifest.spec, KubeSettings::of(manifest));
+    let (mut numbers, mut zones) = (BTreeMap::new(), Vec::new());
+    // Zones are identified by their labels, whatever their provider.
+    let zone_of = (0..nodes).map(NodeId).map(|node| {
+        (cluster.state(node) != NodeState::Deleted).then(|| {
+            let place = [label::REGION, label::ZONE].map(|key| cluster.node(node).labels.get(key));
+            let zone = *numbers.entry(place).or_insert(zones.len());
+            zones.resize(numbers.len(), ZoneHealth::default());
+            zones[zone].nodes += 1;
+            zone
+        })
+    });
+    let timers = settings.timers;
+    let owners: Vec<Option<&Workload>> = (0..cluster.templates().count())
+        .map(|at| spec.workloads.get(workload_of(TemplateId(at))?))
+        .collect();
+    let behaviors = cluster.templates().zip(&owners).map(|(template, owner)| {
+        let Some(workload) = owner else {
+            return Behavior::default();
+        };
+        let is_evicted_early = spec.evicts_early() && workload.is_evicted_early();
+        Behavior {
+            stays: (workload.own_toleration()).or(timers.stays(&template.tolerations)),
+            evicted_early: is_evicted_early.then_some(timers.noticed()),
+            replacement: replacement(spec, workload),
+            volume: volume_move(spec, workload, &settings),
+            grace: settings.stop,
+            start: settings.start + workload.ready_delay(),
+            ..Behavior::default()
+        }
+    });
+    Evaluator {
+        timers,
+        zone_of: zone_of.collect(),
+        zones,
+        behaviors: behaviors.collect(),
+        gates: gates(&spec.workloads, &owners, running_pods),
+        ..Evaluator::default()
+    }
+}
+
+/// Whether the pods of a workload stay on a lost node. Kubernetes replaces no pod of a StatefulSet that may still
+/// run; only Longhorn deletes such pods itself.
+#[must_use]
+pub fn pods_stay(spec: &Cluster, workload: &Workload) -> bool {
+    workload.stays_without_data() || (workload.is_stateful() && !spec.moves_volumes_by_force())
+}
+
+fn replacement(spec: &Cluster, workload: &Workload) -> Replacement {
+    if workload.is_daemon_set() {
+        Replacement::Never("such a pod can run only on its own node".to_owned())
+    } else if pods_stay(spec, workload) && !workload.is_object("Deployment") {
+        let why = "a StatefulSet replaces no pod until the lost Node is deleted";
+        Replacement::OnDeletion(why.to_owned())
+    } else {
+        Replacement::OnEviction
+    }
+}
+
+fn volume_move(spec: &Cluster, workload: &Workload, settings: &KubeSettings) -> VolumeMove {
+    if !workload.is_stateful() {
+        VolumeMove::Immediate
+    } else if spec.storage.is_none() {
+        VolumeMove::Local
+    } else if spec.moves_volumes_by_force() {
+        VolumeMove::After(settings.timers.force_detach + settings.attach)
+    } else {
+        VolumeMove::ForceDetach(workload.name.clone())
+    }
+}
+
+/// `owners` has the workload of each template.
+fn gates(
+    workloads: &[Workload],
+    owners: &[Option<&Workload>],
+    running_pods: impl Fn(usize) -> Vec<Pod>,
+) -> Vec<BlockingWebhook> {
+    let mut admitted = BTreeMap::<_, BTreeMap<_, _>>::new();
+    for (at, owner) in owners.iter().enumerate() {
+        for webhook in owner.iter().flat_map(|it| it.webhooks()) {
+            let templates = admitted.entry((&webhook.name, &webhook.backends));
+            templates.or_default().insert(TemplateId(at), true);
+        }
+    }
+    let gates = admitted.into_iter().map(|((name, backends), templates)| {
+        let serving = (0..workloads.len()).filter(|at| backends.contains(&workloads[*at].name));
+        BlockingWebhook {
+            title: format!("webhook {name}"),
+            pods: Some(serving.flat_map(&running_pods).collect()),
+            templates,
+            ..BlockingWebhook::default()
+        }
+    });
+    gates.collect()
+}

@@ -1,0 +1,103 @@
+//! How many seeds a failure gets if the user gives no number: one, and more while another one may change the result.
+//!
+//! Depends only on the outcomes of earlier seeds, and so neither on threads nor on shards.
+
+use crate::outcome::{ExpectationOutcome, MeasureUnit, RunOutcome};
+use crate::run::{allowance, expectation_of};
+use crate::scenario::Scenario;
+use quorate_world::fault::TargetPick;
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+/// A share of all requests, in millionths.
+const WHOLE: u64 = 1_000_000;
+
+/// The seeds to run after these runs; none if they are enough. The scenario's own number is the most.
+#[must_use]
+pub fn next_seeds(scenario: &Scenario, runs: &[RunOutcome]) -> Range<u64> {
+    let wanted = match runs.len() {
+        0 => 1,
+        1 if is_noticed(scenario, &runs[0]) && !replaces_machines(scenario) => 2,
+        count if is_open(scenario, runs) => 2 * count,
+        count => count,
+    };
+    let counts = [runs.len(), wanted.min(scenario.seeds as usize)];
+    let [from, to] = counts.map(|count| scenario.first_seed + count as u64);
+    from..to
+}
+
+/// Whether a request failed or something was down. A second run shows how much that varies.
+fn is_noticed(scenario: &Scenario, run: &RunOutcome) -> bool {
+    let measured = run.expectations.iter();
+    let mut measured = measured.filter(|it| expectation_of(it, scenario).is_some());
+    run.clients.iter().any(|it| it.failed > 0)
+        || measured.any(|it| it.unit == MeasureUnit::Ms && it.value != Some(0))
+}
+
+/// Such a run is as long as many others, and already repeats the same steps for one machine after another.
+fn replaces_machines(scenario: &Scenario) -> bool {
+    let mut changes = scenario.phases.iter().flat_map(|phase| &phase.changes);
+    changes.any(|it| !it.replace.is_empty() || it.leave.is_some())
+}
+
+fn is_open(scenario: &Scenario, runs: &[RunOutcome]) -> bool {
+    let mut outcomes = BTreeMap::<&str, Vec<&ExpectationOutcome>>::new();
+    for outcome in runs.iter().flat_map(|run| &run.expectations) {
+        outcomes.entry(&outcome.name).or_default().push(outcome);
+    }
+    // One miss of what is not required decides that the failure is not survived, and no baseline lists such misses.
+    let is_excused = outcomes.values().flatten().any(|it| it.is_excused());
+    let matters = |outcome: &ExpectationOutcome| {
+        !is_excused
+            || expectation_of(outcome, scenario).is_none_or(|at| scenario.expect[at].required)
+    };
+    outcomes.retain(|_, all| matters(all[0]));
+    draws_nodes(scenario)
+        || runs.iter().any(|run| problems(run) != problems(&runs[0]))
+        || outcomes.values().any(|all| is_close(scenario, all))
+        || (!is_excused && has_unseen_risk(runs))
+}
+
+/// Whether each seed hits other nodes, which the evaluator has not chosen.
+fn draws_nodes(scenario: &Scenario) -> bool {
+    let faults = scenario.phases.iter().flat_map(|phase| &phase.faults);
+    let mut targets = faults.filter_map(|fault| fault.target.as_ref());
+    !scenario.worst_nodes && targets.any(|it| it.pick == TargetPick::One)
+}
+
+/// The names of the expectations and workloads that make a run fail.
+fn problems(run: &RunOutcome) -> Vec<&String> {
+    let missed = run.expectations.iter();
+    let missed = missed.filter(|it| !it.verdict.is_acceptable());
+    let workloads = run.diagnosis.affected.iter().map(|it| &it.name);
+    missed.map(|it| &it.name).chain(workloads).collect()
+}
+
+/// Whether an expectation that all runs meet would be missed by a somewhat worse run: one that is twice the
+/// difference between these runs beyond the worst, or half as bad again.
+fn is_close(scenario: &Scenario, outcomes: &[&ExpectationOutcome]) -> bool {
+    let first = outcomes[0];
+    let loss = |value: u64| match first.unit {
+        MeasureUnit::Share => WHOLE.saturating_sub(value),
+        MeasureUnit::Ms | MeasureUnit::Count | MeasureUnit::None => value,
+    };
+    let losses = || outcomes.iter().filter_map(|it| it.value).map(loss);
+    let allowed = allowance(first, scenario).map(loss);
+    let (Some(best), Some(worst), Some(allowed)) = (losses().min(), losses().max(), allowed) else {
+        return false;
+    };
+    // The length of a phase is mostly a fixed time of observation.
+    let is_measured = expectation_of(first, scenario).is_some();
+    let margin = (2 * (worst - best)).max(if is_measured { worst / 2 } else { 0 });
+    outcomes.iter().all(|it| it.verdict.is_acceptable()) && worst + margin > allowed
+}
+
+/// Whether a workload that no run has seen down may be down with another placement of its pods.
+fn has_unseen_risk(runs: &[RunOutcome]) -> bool {
+    let seen = || runs.iter().flat_map(|run| &run.diagnosis.affected);
+    let mut risks = runs.iter().flat_map(|run| &run.diagnosis.at_risk);
+    risks.any(|name| seen().all(|it| it.name != *name))
+}
+
+#[cfg(test)]
+mod tests;
