@@ -169,6 +169,7 @@ ENTRIES = [
     bench("model", 1, ("sim/chaos",), "The simulator's speed without faults"),
     bench("outage", 1, ("sim/chaos",), "The simulator's speed with 100 and 1,000 nodes"),
     bench("seeds", 1, SIMULATION, "The time for 1,000 seeds of a provider outage"),
+    bench("suite", 15, SIMULATION, "The time of the standard suite for 32 machines, compared with all seeds"),
     bench("etcd", 2, ("sim/world",), "Simulated elections, compared with the Raft paper and etcd"),
     bench("slow-disk", 5, ("sim/world",), "Simulated writes on slow disks, compared with etcd"),
     bench("load", 17, ("sim/chaos",), "Simulated overload, compared with servers behind HAProxy"),
