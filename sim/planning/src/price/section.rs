@@ -183,7 +183,8 @@ impl DesignPrice {
             TableColumn::words("Item"),
             TableColumn::words("Part").shown_as("Category"),
             TableColumn::words("Provider"),
-            TableColumn::figures("Quantity"),
+            // As words it can wrap, and the table then fits a terminal.
+            TableColumn::words("Quantity"),
             TableColumn::figures("Normal month"),
             TableColumn::figures(self.failover_title()),
             TableColumn::words("Price of").shown_as("Price date"),

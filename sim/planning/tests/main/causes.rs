@@ -4,7 +4,7 @@ use crate::small_cluster::small_cluster;
 use quorate_kubernetes::{ObjectFile, import};
 use quorate_manifest::manifest::Manifest;
 use quorate_pages::terminal::{self, Width};
-use quorate_planning::advice::single_changes;
+use quorate_planning::advice::{SearchLimits, advice};
 use quorate_planning::change::{forecast_change, price_sentence};
 use quorate_planning::data::{DataDate, PlanningData};
 use quorate_planning::report::{PlanningReport, ReportOptions, report, report_after_change};
@@ -80,14 +80,26 @@ fn volumes_that_do_not_fit_are_the_cause_and_get_larger_disks() {
         text.contains(cause) && !text.contains("All pods fit"),
         "{text}"
     );
-    let changes = single_changes(&Arc::new(manifest), &PlanningData::built_in(), 1);
-    let helpful = changes.iter().find(|it| it.figures.missed == 0);
+    let limits = SearchLimits {
+        depth: 1,
+        width: 1,
+        designs: 2,
+    };
+    let found = advice(
+        &Arc::new(manifest),
+        &PlanningData::built_in(),
+        1,
+        limits,
+        &mut |_, _, _| (),
+    );
+    let proposed = &found.proposals.first().expect("a proposal").point;
     let expected = [
         "nodes of w-a get a system disk of 220Gi",
         "nodes of w-g get a system disk of 220Gi",
         "nodes of w-h get the machine type cx53, for its larger disk",
     ];
-    assert_eq!(helpful.expect("a change helps").figures.changes, expected);
+    assert_eq!(proposed.changes, expected);
+    assert_eq!(proposed.missed, 0);
 }
 
 #[test]
