@@ -33,8 +33,8 @@ pub struct Pod {
     pub start: Option<Span>,
     /// When its kubelet accepted it, or else when it was bound, in seconds of the calendar.
     pub started_at: Option<u64>,
-    /// If it is the controller manager, the API server or the Cluster Autoscaler: its modeled flags,
-    /// without dashes. The values of `nodes` are joined by commas.
+    /// If it is the controller manager, the scheduler, the API server or the Cluster Autoscaler: its
+    /// modeled flags, without dashes. The values of `nodes` are joined by commas.
     pub flags: Labels,
     /// Why no node can run it, if it belongs to a change that is laid over a dump.
     pub unplaced: Option<String>,

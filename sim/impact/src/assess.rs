@@ -1,16 +1,15 @@
 //! Chooses the losses of a dump, and sums up their results.
 
-use crate::control_plane::timers;
+use crate::control_plane::{rate_limits, timers};
 use crate::domain::{LossDomain, LossKind, domains, spans_providers};
 use crate::drains::blocked_drains;
 use crate::judge::{Detail, Judge};
 use crate::model::Model;
-use crate::notes::{about_rate_limits, assumptions, cautions, unknowns};
+use crate::notes::{assumptions, cautions, unknowns};
 use crate::options::LossOptions;
 use crate::result::{Assessment, LossResult, LossVerdict, NodePlace, NotUnderstood};
 use crate::upgrade::Upgrades;
 use quorate_kubernetes::Objects;
-use quorate_placement::NodeId;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
@@ -23,13 +22,14 @@ pub fn assess(objects: &Objects, options: &LossOptions) -> Assessment {
 pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions) -> Assessment {
     let (model, mut cluster) = Model::of(objects);
     let (timers, invalid_flags) = timers(&model);
-    let judge = Judge::new(&model, &mut cluster, options, timers, detail);
+    let (rate_limits, invalid_limits) = rate_limits(&model);
+    let judge = Judge::new(&model, &mut cluster, options, timers, rate_limits, detail);
     let blocked_drains = blocked_drains(&model);
     let upgrades = Upgrades::new(&judge, &blocked_drains);
     let only: BTreeSet<&String> = options.only.iter().collect();
-    let (mut losses, mut unknowns) = (Vec::new(), [unknowns(&model), invalid_flags].concat());
+    let mut unknowns = [unknowns(&model), invalid_flags, invalid_limits].concat();
+    let mut losses = Vec::new();
     unknowns.extend_from_slice(&judge.subjects.needs.unknowns);
-    let mut most_lost_pods = 0;
     for kind in LossKind::ALL {
         let all = domains(&model, kind);
         unknowns.extend(untried(kind, &all, options));
@@ -38,10 +38,6 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
             .filter(|it| only.is_empty() || only.contains(&it.name()))
         {
             let required = is_required(&model, domain, &all, options);
-            if required && kind != LossKind::Upgrade {
-                let pods = |node: &usize| cluster.pods_on(NodeId(*node)).len();
-                most_lost_pods = most_lost_pods.max(domain.nodes.iter().map(pods).sum());
-            }
             let mut result = match kind {
                 LossKind::Upgrade => upgrades.of(&mut cluster, domain),
                 // The loss of the only region, zone or pool says nothing.
@@ -79,7 +75,6 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
             needs.cautions.clone(),
             cautions(&model, &needs.down_already, &losses),
             needs.graph.cautions.clone(),
-            Vec::from_iter(about_rate_limits(most_lost_pods)),
         ]
         .concat(),
         unmatched: needs.cautions.clone(),

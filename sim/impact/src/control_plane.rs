@@ -1,10 +1,11 @@
-//! The control plane, if the dump shows it: its timers, and whether it outlasts a loss.
+//! The control plane, if the dump shows it: its timers and rate limits, and whether it outlasts a loss.
 
 use crate::domain::LossDomain;
-use crate::evaluator::CauseKind;
+use crate::evaluator::{CauseKind, RateLimit, RateLimits};
 use crate::model::Model;
 use crate::result::{Hit, NotUnderstood};
 use quorate_manifest::quorum::quorum;
+use quorate_manifest::time::Span;
 use quorate_rules::Timers;
 
 /// The subject of its hits.
@@ -94,9 +95,55 @@ pub(crate) fn timers(model: &Model<'_>) -> (Timers, Vec<NotUnderstood>) {
     let mut timers = Timers::of_minor(minor.unwrap_or(u32::MAX));
     let invalid = Timers::FLAGS.into_iter().filter_map(|flag| {
         let error = timers.set(flag, model.objects.flag(flag)?).err()?;
-        let why = format!("A flag of the control plane cannot be evaluated: {error}");
-        Some(NotUnderstood::decisive(format!("--{flag}"), why))
+        Some(invalid_flag(flag, &error))
     });
     let invalid = invalid.collect();
     (timers, invalid)
+}
+
+/// The default rate limits with the flags of the control plane, and the invalid flags.
+pub(crate) fn rate_limits(model: &Model<'_>) -> (RateLimits, Vec<NotUnderstood>) {
+    let (mut limits, mut invalid) = (RateLimits::default(), Vec::new());
+    for (component, limit) in [
+        ("kube-controller-manager", &mut limits.controller),
+        ("kube-scheduler", &mut limits.scheduler),
+    ] {
+        let mut pods = model.objects.pods.iter();
+        let pod = pods.find(|(name, pod)| name.name.starts_with(component) && !pod.has_ended);
+        for (flag, value) in pod.into_iter().flat_map(|it| &it.1.flags) {
+            if set_limit(limit, flag, value).is_none() {
+                let error =
+                    format!("`{flag}` of {component} must be a number, but it is `{value}`");
+                invalid.push(invalid_flag(flag, &error));
+            }
+        }
+    }
+    (limits, invalid)
+}
+
+/// `None` if the flag is one of a rate limit, and its value is invalid.
+fn set_limit(limit: &mut RateLimit, flag: &str, value: &str) -> Option<()> {
+    /// A lower rate could make sums of times overflow.
+    const LOWEST_QPS: f64 = 0.01;
+    match flag {
+        "kube-api-qps" => {
+            let qps = value.parse::<f64>().ok().filter(|it| !it.is_nan())?;
+            // As in client-go, a negative rate turns the limit off, and zero means 5 per second.
+            limit.interval = if qps < 0.0 {
+                Span::ZERO
+            } else if qps > 0.0 {
+                Span((1e9 / qps.max(LOWEST_QPS)).round() as u64)
+            } else {
+                Span::from_ms(200)
+            };
+        }
+        "kube-api-burst" => limit.burst = value.parse().ok()?,
+        _ => {}
+    }
+    Some(())
+}
+
+fn invalid_flag(flag: &str, error: &str) -> NotUnderstood {
+    let why = format!("A flag of the control plane cannot be evaluated: {error}");
+    NotUnderstood::decisive(format!("--{flag}"), why)
 }

@@ -10,7 +10,9 @@ mod fate;
 mod growth;
 mod input;
 mod outcome;
+mod rate_limits;
 mod scheduling;
+mod token_bucket;
 mod waits;
 
 pub use fate::{CauseKind, Fate};
@@ -19,6 +21,8 @@ pub use input::{
     Registry, Replacement, Support, VolumeMove,
 };
 pub use outcome::{LossOutcome, RecoveryPhases};
+pub use rate_limits::RateLimits;
+pub use token_bucket::RateLimit;
 
 use quorate_placement::{Cluster, Pod};
 
@@ -56,6 +60,7 @@ impl Evaluator {
             self.schedule(cluster, loss, pods, &mut outcome);
             self.grow(cluster, loss, &mut outcome);
             self.explain_pending(cluster, &mut outcome);
+            self.throttle(cluster, loss, &mut outcome);
         }
         for (pod, fate) in &loss.doomed {
             outcome.worsen(*pod, fate.clone());

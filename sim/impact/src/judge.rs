@@ -6,7 +6,7 @@ use crate::cloud::{controller_pods, growing_pools, is_in_cloud};
 use crate::control_plane::ControlPlane;
 use crate::domain::LossDomain;
 use crate::evaluator::{
-    Attacher, CauseKind, Evaluator, GrowingPool, Loss, LossOutcome, Replacement,
+    Attacher, CauseKind, Evaluator, GrowingPool, Loss, LossOutcome, RateLimits, Replacement,
 };
 use crate::hits::{Subjects, note_other};
 use crate::model::Model;
@@ -50,6 +50,7 @@ impl<'m, 'a> Judge<'m, 'a> {
         cluster: &mut Cluster,
         options: &'m LossOptions,
         timers: Timers,
+        rate_limits: RateLimits,
         detail: Detail,
     ) -> Self {
         let (mut numbers, mut zones) = (BTreeMap::new(), Vec::new());
@@ -80,6 +81,7 @@ impl<'m, 'a> Judge<'m, 'a> {
         });
         let mut evaluator = Evaluator {
             timers,
+            rate_limits: Some(rate_limits),
             zone_of: zone_of.collect(),
             zones,
             behaviors: behaviors(model, &timers, &drivers),
@@ -162,7 +164,9 @@ impl<'m, 'a> Judge<'m, 'a> {
             .filter_map(|id| Some((model.scheduled(*id), obstacle(model, domain, *id)?)));
         let mut loss = Loss {
             nodes: &domain.nodes,
-            noticed: timers.noticed() + timers.new_leader().times(is_leaderless.into()),
+            noticed: timers.noticed()
+                + timers.new_leader().times(is_leaderless.into())
+                + self.evaluator.marking_time(domain.nodes.len(), pods.len()),
             is_frozen,
             domain: &name,
             doomed: obstacles.chain(without_file_store(model, domain)).collect(),

@@ -99,17 +99,6 @@ pub(crate) fn cautions(
     all
 }
 
-/// By default, a controller sends 20 requests per second, and the garbage collector needs two for each pod.
-pub(crate) fn about_rate_limits(most_lost_pods: usize) -> Option<String> {
-    const PODS_PER_MINUTE: usize = 600;
-    let minutes = count_text(most_lost_pods.div_ceil(PODS_PER_MINUTE), "minute");
-    (most_lost_pods > PODS_PER_MINUTE).then(|| {
-        format!(
-            "Recovery times leave out the controller manager's API rate limit. With its default, replacing the {most_lost_pods} pods of the largest failure can take up to {minutes} longer."
-        )
-    })
-}
-
 fn about_zones(model: &Model<'_>) -> Option<String> {
     let ready = || model.nodes.iter().filter(|it| it.is_ready);
     let zones: BTreeSet<&str> = ready().filter_map(|it| it.zone()).collect();
@@ -161,8 +150,9 @@ pub(crate) fn assumptions(
     let mut all = about_cloud(model, evaluator, options);
     all.extend([
         format!(
-            "Kubernetes uses its default timeouts, unless the dump shows other flags. It detects a \
-             lost node after {noticed}; until then, Services still send requests to its pods."
+            "Kubernetes uses its default timeouts and API rate limits, unless the dump shows other \
+             flags. It detects a lost node after {noticed}; until then, Services still send \
+             requests to its pods."
         ),
         format!(
             "Any lost node may be the last in its zone to be tainted. Its pods are then evicted \

@@ -1,5 +1,6 @@
 mod cloud;
 mod order;
+mod rate_limits;
 mod scope;
 
 use super::LossVerdict::{DoesNotHold, Holds, NotJudged};

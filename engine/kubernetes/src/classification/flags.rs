@@ -3,8 +3,10 @@
 use quorate_rules::Timers;
 
 /// Those besides the timers. The last two belong to the Cluster Autoscaler.
-const OTHERS: [&str; 3] = [
+const OTHERS: [&str; 5] = [
     "disable-force-detach-on-timeout",
+    "kube-api-burst",
+    "kube-api-qps",
     "max-nodes-total",
     "nodes",
 ];
@@ -24,7 +26,8 @@ pub(super) fn modeled(json: &[u8]) -> Vec<String> {
         let Some(name) = name.filter(|it| Timers::FLAGS.contains(it) || OTHERS.contains(it)) else {
             continue;
         };
-        let value = words.next_if(|it| !it.starts_with('-')).unwrap_or("true");
+        let is_value = |it: &&str| !it.starts_with('-') || it.parse::<f64>().is_ok();
+        let value = words.next_if(is_value).unwrap_or("true");
         if name != "nodes" || is_node_group(value) {
             flags.push(format!("--{name}={value}"));
         }

@@ -166,6 +166,7 @@ impl RawPodSpec {
             let is_own = match name {
                 "nodes" | "max-nodes-total" => pod.contains("autoscaler"),
                 "default-unreachable-toleration-seconds" => pod.starts_with("kube-apiserver"),
+                "kube-api-qps" | "kube-api-burst" if pod.starts_with("kube-scheduler") => true,
                 _ => pod.starts_with("kube-controller-manager"),
             };
             if is_own {

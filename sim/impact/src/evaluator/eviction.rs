@@ -10,13 +10,13 @@ use std::cell::OnceCell;
 
 /// How a pod leaves its lost node.
 #[derive(Clone, Copy)]
-struct Departure {
+pub(super) struct Departure {
     /// When it begins to terminate, at the earliest.
-    earliest: Span,
+    pub(super) earliest: Span,
     /// The same at the latest.
-    evicted: Span,
+    pub(super) evicted: Span,
     /// When its object is gone. On an unreachable node, no kubelet confirms that.
-    gone: Option<Span>,
+    pub(super) gone: Option<Span>,
 }
 
 /// Deletes the lost nodes, or makes them unreachable.
@@ -109,7 +109,7 @@ impl Evaluator {
         replaced
     }
 
-    fn departure(
+    pub(super) fn departure(
         &self,
         behavior: &Behavior,
         loss: &Loss<'_>,

@@ -1,6 +1,7 @@
 //! What the evaluator has to know besides the scheduler's state. A dump and a design both produce it.
 
 use super::fate::Fate;
+use super::rate_limits::RateLimits;
 use quorate_manifest::time::Span;
 use quorate_placement::{Node, Pod, ResourceList, Standing, TemplateId};
 use quorate_rules::{Timers, ZoneHealth};
@@ -11,6 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Evaluator {
     /// The timers of the control plane.
     pub timers: Timers,
+    /// The API rate limits of the control plane. A design has none, like the simulated world.
+    pub rate_limits: Option<RateLimits>,
     /// By node: its index in `zones`, or `None` if it is not a Kubernetes node.
     pub zone_of: Vec<Option<usize>>,
     /// The zones before the loss.

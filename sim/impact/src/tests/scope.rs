@@ -254,7 +254,6 @@ fn only_pod_can_be_the_one_of_thousands_that_finds_no_room() {
         pod
     }));
     let found = assessed_with(&all, |it| it.only = vec!["zone-a".to_owned()]);
-    assert!(found.cautions.concat().contains("up to 4 minutes longer"));
     assert_eq!(
         expect(&found, "zone-a", DoesNotHold, "mail/mail")
             .waiting

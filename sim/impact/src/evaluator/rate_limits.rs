@@ -1,0 +1,192 @@
+//! How long replacements wait for the API rate limits of the controllers and the scheduler.
+//!
+//! A lost pod passes three queues: it is evicted or garbage collected, its controller creates a new
+//! pod, and the scheduler binds that. Each controller has a client, and so a limit, of its own. The
+//! order in a queue is not known, so the pods of each template are taken to be the last.
+
+use super::fate::Fate;
+use super::input::{Evaluator, Loss, Replacement};
+use super::outcome::LossOutcome;
+use super::token_bucket::{Queue, RateLimit};
+use quorate_manifest::time::Span;
+use quorate_placement::{Cluster, NodeId, Pod};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Taint eviction reads a pod, adds a condition and deletes it, for all pods side by side.
+const EVICTION_ROUNDS: u64 = 3;
+/// Garbage collection marks a pod as failed and deletes it, one pod after the other.
+const COLLECTION_REQUESTS: u64 = 2;
+/// Besides creating pods, a controller updates the status of their workload. A busy one merges updates.
+const STATUS_REQUESTS: u64 = 3;
+/// The status, taints and Events of a lost node, as measured.
+const NODE_REQUESTS: usize = 8;
+/// The node lifecycle controller looks at so many nodes at once.
+const NODE_WORKERS: usize = 8;
+
+/// The limits of the clients that replace pods.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RateLimits {
+    /// That of each controller in the controller manager.
+    pub controller: RateLimit,
+    /// That of the scheduler.
+    pub scheduler: RateLimit,
+}
+
+/// The defaults of Kubernetes.
+impl Default for RateLimits {
+    fn default() -> Self {
+        let limit = |qps: u64, burst| RateLimit {
+            interval: Span::from_ms(1_000 / qps),
+            burst,
+        };
+        Self {
+            controller: limit(20, 30),
+            scheduler: limit(50, 100),
+        }
+    }
+}
+
+/// The controller that takes a pod off its lost node.
+#[derive(Clone, Copy)]
+enum Remover {
+    TaintEviction,
+    GarbageCollection,
+}
+
+fn whole_seconds(span: Span) -> Span {
+    Span::from_secs(span.as_secs())
+}
+
+impl Evaluator {
+    /// How long the node lifecycle controller needs to mark so many nodes and their pods as not ready.
+    /// Until then, the pods stay in their Services, and the nodes may get no taint.
+    #[must_use]
+    pub fn marking_time(&self, nodes: usize, pods: usize) -> Span {
+        self.rate_limits.map_or(Span::ZERO, |it| {
+            let RateLimit { interval, burst } = it.controller;
+            let requests = (NODE_REQUESTS * nodes + pods) as u64;
+            whole_seconds(interval.times(requests.saturating_sub(burst)))
+        })
+    }
+
+    /// For each lost node, how long before the end of that time it is NotReady, and can be deleted.
+    fn head_starts(&self, cluster: &Cluster, loss: &Loss<'_>) -> Vec<Span> {
+        let (mut waits, mut pods) = (Vec::new(), 0);
+        for nodes in loss.nodes.chunks(NODE_WORKERS) {
+            let wait = self.marking_time(waits.len(), pods);
+            for node in nodes {
+                waits.push(wait);
+                pods += cluster.pods_on(NodeId(*node)).len();
+            }
+        }
+        // A cloud controller that has to recover first finds all nodes NotReady.
+        let prompt = loss.noticed + self.timers.monitor;
+        let is_prompt = loss.deleted.values().all(|at| *at <= prompt);
+        let all = self.marking_time(waits.len(), pods).times(is_prompt.into());
+        waits.into_iter().map(|wait| all - wait).collect()
+    }
+
+    /// Delays the replacements. A drain goes at the pace of the tool that evicts.
+    pub(super) fn throttle(&self, cluster: &Cluster, loss: &Loss<'_>, outcome: &mut LossOutcome) {
+        let Some(limits) = self.rate_limits.filter(|_| !loss.is_drain) else {
+            return;
+        };
+        let (removals, replaced) = self.removals(limits.controller, cluster, loss, outcome);
+        let creations = self.creations(limits.controller, &removals, &replaced);
+        let created = creations.iter().flat_map(Queue::exits).map(|at| (at, 1));
+        let bindings = limits.scheduler.queue(created.collect(), 1);
+        // Of the pods of one template, those that are created first find room.
+        let mut pods: Vec<_> = replaced.iter().map(|it| (it.0, it.1)).collect();
+        pods.sort_by_cached_key(|it| Reverse(outcome.fates.get(&it.0)));
+        let (mut siblings, mut delays) = (BTreeMap::new(), Vec::new());
+        for (pod, remover) in pods {
+            let due = outcome.new_pods[&pod].created;
+            let behind = siblings.entry((pod.template, due)).or_insert(0);
+            let removed = removals[remover as usize].last_leaves(due);
+            let created = creations[self.creator(pod)].last_leaves(removed);
+            delays.push((pod, removed - due, bindings.leaves(created, *behind) - due));
+            *behind += 1;
+        }
+        let longest = delays.iter().map(|it| it.2).max().unwrap_or_default();
+        let preempted = outcome.new_pods.iter().filter(|it| it.1.from.is_none());
+        delays.extend(preempted.map(|it| (*it.0, longest, longest)));
+        for (pod, removal, binding) in delays {
+            let Some(new) = outcome.new_pods.get_mut(&pod) else {
+                continue;
+            };
+            new.created += whole_seconds(binding);
+            if new.volume_free > Span::ZERO {
+                new.volume_free += whole_seconds(removal);
+            }
+            let start = self.behaviors[pod.template.0].start;
+            let ready = (new.created + new.lead).max(new.volume_free + start);
+            outcome.worsen(pod, Fate::Back(ready));
+        }
+    }
+
+    /// The queue of each remover, and the replaced pods with the queue that they wait for and the
+    /// time at which they enter it. Pods that are not replaced take their turns, too.
+    fn removals(
+        &self,
+        limit: RateLimit,
+        cluster: &Cluster,
+        loss: &Loss<'_>,
+        outcome: &LossOutcome,
+    ) -> ([Queue; 2], Vec<(Pod, Remover, Span)>) {
+        let in_turn = Loss {
+            nodes: loss.nodes,
+            is_ordered: true,
+            ..Loss::default()
+        };
+        let (mut evictions, mut collections, mut replaced) = (Vec::new(), Vec::new(), Vec::new());
+        let nodes = loss.nodes.iter().zip(self.taint_delays(&in_turn));
+        for ((node, taint), head_start) in nodes.zip(self.head_starts(cluster, loss)) {
+            let deleted = loss.deleted.get(node).copied();
+            for pod in cluster.pods_on(NodeId(*node)).iter().map(|it| it.pod) {
+                let behavior = &self.behaviors[pod.template.0];
+                let Ok(left) = self.departure(behavior, loss, &taint, deleted) else {
+                    continue;
+                };
+                let evicted = (left.gone != Some(left.evicted))
+                    .then(|| left.earliest + *taint.as_ref().unwrap_or(&Span::ZERO));
+                evictions.extend(evicted.map(|at| (at, 1)));
+                let gone = left.gone.map(|at| at - head_start);
+                collections.extend(gone);
+                let is_replaced_early = !matches!(behavior.replacement, Replacement::OnDeletion(_));
+                let removal = match evicted.filter(|_| is_replaced_early) {
+                    Some(at) => Some((pod, Remover::TaintEviction, at)),
+                    None => gone.map(|at| (pod, Remover::GarbageCollection, at)),
+                };
+                replaced.extend(removal.filter(|_| outcome.new_pods.contains_key(&pod)));
+            }
+        }
+        let evictions = limit.queue(evictions, EVICTION_ROUNDS);
+        let collections = limit.passes(collections, COLLECTION_REQUESTS, self.timers.pod_gc);
+        ([evictions, collections], replaced)
+    }
+
+    /// The queue of each creator.
+    fn creations(
+        &self,
+        limit: RateLimit,
+        removals: &[Queue; 2],
+        replaced: &[(Pod, Remover, Span)],
+    ) -> [Queue; 2] {
+        let mut removed = removals.each_ref().map(Queue::dispenser);
+        let (mut queues, mut templates) = ([Vec::new(), Vec::new()], BTreeSet::new());
+        for (pod, remover, at) in replaced {
+            let status = STATUS_REQUESTS * u64::from(templates.insert(pod.template));
+            let at = removed[*remover as usize](*at);
+            queues[self.creator(*pod)].push((at, 1 + status));
+        }
+        queues.map(|it| limit.queue(it, 1))
+    }
+
+    /// All controllers that act like the ReplicaSet controller count as one, and so do all that act
+    /// like the StatefulSet controller.
+    fn creator(&self, pod: Pod) -> usize {
+        let replacement = &self.behaviors[pod.template.0].replacement;
+        usize::from(matches!(replacement, Replacement::OnDeletion(_)))
+    }
+}

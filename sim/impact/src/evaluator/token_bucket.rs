@@ -1,0 +1,84 @@
+//! The rate limit of one client of the API server, and the queue of pods that wait for it.
+
+use quorate_manifest::time::Span;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BinaryHeap};
+
+/// The token bucket of one client of the API server.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RateLimit {
+    /// The inverse of `--kube-api-qps`.
+    pub interval: Span,
+    /// `--kube-api-burst`.
+    pub burst: u64,
+}
+
+/// When each pod enters a queue and when it leaves, in ascending order.
+pub(super) struct Queue(Vec<(Span, Span)>);
+
+impl RateLimit {
+    /// Each pod comes with its time and its number of requests, and queues up again for each round.
+    pub(super) fn queue(self, mut pods: Vec<(Span, u64)>, rounds: u64) -> Queue {
+        pods.sort_unstable();
+        let turns = pods.iter().enumerate();
+        let turns = turns.map(|(id, (at, _))| Reverse((*at, id, rounds)));
+        let mut turns: BinaryHeap<_> = turns.collect();
+        let (mut refilled, mut left) = (Span::ZERO, Vec::new());
+        while let Some(Reverse((at, id, rounds))) = turns.pop() {
+            refilled = refilled.max(at) + self.interval.times(pods[id].1);
+            let sent = at.max(refilled - self.interval.times(self.burst));
+            if rounds > 1 {
+                turns.push(Reverse((sent, id, rounds - 1)));
+            } else {
+                left.push(sent);
+            }
+        }
+        Queue(pods.iter().map(|it| it.0).zip(left).collect())
+    }
+
+    /// The same for a periodic loop, which handles the pods that are due when a pass begins. A pod
+    /// that just misses a pass waits for its end, and for the `pause` after it.
+    pub(super) fn passes(self, mut pods: Vec<Span>, requests: u64, pause: Span) -> Queue {
+        pods.sort_unstable();
+        let (mut begin, mut sent) = (pods.first().copied().unwrap_or_default(), 0_u64);
+        let (mut before, mut end) = (begin, begin);
+        let pods = pods.into_iter().map(|at| {
+            if at > begin {
+                (begin, sent) = (at.max(end + pause.min(at - before)), 0);
+            }
+            sent += requests;
+            before = at;
+            end = begin + self.interval.times(sent.saturating_sub(self.burst));
+            (at, end)
+        });
+        Queue(pods.collect())
+    }
+}
+
+impl Queue {
+    pub(super) fn exits(&self) -> impl Iterator<Item = Span> {
+        self.0.iter().map(|it| it.1)
+    }
+
+    /// The latest time at which a pod leaves, if it and `behind` later ones have entered by `time`.
+    pub(super) fn leaves(&self, time: Span, behind: usize) -> Span {
+        let entered = self.0.partition_point(|it| it.0 <= time);
+        let place = entered.checked_sub(behind + 1);
+        place.map_or(Span::ZERO, |it| self.0[it].1)
+    }
+
+    /// The same for the last pod, which does not leave before it enters.
+    pub(super) fn last_leaves(&self, time: Span) -> Span {
+        self.leaves(time, 0).max(time)
+    }
+
+    /// Gives each pod that asks a place of its own: the next one of those that enter at its time.
+    pub(super) fn dispenser(&self) -> impl FnMut(Span) -> Span {
+        let mut taken = BTreeMap::<Span, usize>::new();
+        move |time| {
+            let behind = taken.entry(time).or_default();
+            *behind += 1;
+            self.leaves(time, *behind - 1).max(time)
+        }
+    }
+}
