@@ -138,7 +138,7 @@ ENTRIES = [
     lab("claudie", "", 10, "An example of Claudie becomes a working cluster", arguments='"$CLAUDIE"', code=CLAUDIE),
     script("claudie-examples", 'ci/interop/claudie/run --quorate "$QUORATE" "$CLAUDIE/docs"', 15, CLAUDIE,
            "Claudie's examples apply at the simulated clouds"),
-    script("losses", "ci/interop/losses/run", 35, ("sim/impact", "cli/src"), "The analysis of dumps agrees with a real control plane"),
+    script("losses", "ci/interop/losses/run", 50, ("sim/impact", "cli/src"), "The analysis of dumps agrees with a real control plane"),
     script("scheduler", "ci/interop/scheduler/run", 15, ("engine/placement",), "Quorate's scheduler agrees with kube-scheduler"),
     script("helm", "ci/interop/helm/run", 20, PROVISIONING, "Charts apply with Helm 3 and Helm 4"),
     script("postgres", "ci/interop/postgres", 3, ("docs/guides/migration",), "The migration's switchover keeps the last write"),

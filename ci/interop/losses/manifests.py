@@ -13,7 +13,7 @@ VERSIONS = {
     **dict.fromkeys(["Node", "Namespace", "Pod", "Service", "PersistentVolume", "PersistentVolumeClaim"], "v1"),
     **dict.fromkeys(["Deployment", "ReplicaSet", "StatefulSet"], "apps/v1"),
     **dict.fromkeys(["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"], "admissionregistration.k8s.io/v1"),
-    **dict.fromkeys(["StorageClass", "VolumeAttachment"], "storage.k8s.io/v1"),
+    **dict.fromkeys(["CSINode", "StorageClass", "VolumeAttachment"], "storage.k8s.io/v1"),
     "PodDisruptionBudget": "policy/v1", "PriorityClass": "scheduling.k8s.io/v1",
     "APIService": "apiregistration.k8s.io/v1", "Lease": "coordination.k8s.io/v1"}
 

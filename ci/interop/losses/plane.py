@@ -24,30 +24,48 @@ TIMERS = ["--node-monitor-grace-period=30s", "--node-monitor-period=2s", "--node
 TOLERATIONS = ["--default-unreachable-toleration-seconds=60", "--default-not-ready-toleration-seconds=60"]
 CONTROLLERS = ("nodelifecycle,taint-eviction-controller,podgc,deployment,replicaset,statefulset,job,disruption,"
                "endpointslice,attachdetach,persistentvolume-binder")
+CONNECTION = ["--kubeconfig=kubeconfig", "--secure-port=0"]
 # Many clusters share these clients, so the default rate limits would let one cluster delay another.
-CLIENT = ["--kubeconfig=kubeconfig", "--leader-elect=false", "--secure-port=0", "--kube-api-qps=2000", "--kube-api-burst=2000"]
+UNLIMITED = ["--kube-api-qps=2000", "--kube-api-burst=2000"]
+CLIENT = [*CONNECTION, "--leader-elect=false", *UNLIMITED]
+MANAGER = [f"--controllers={CONTROLLERS}", *TIMERS]
 
 
 @contextlib.contextmanager
-def running(programs: pathlib.Path, has_scheduler: bool = True) -> Iterator[Machines]:
+def api_server(programs: pathlib.Path) -> Iterator[ControlPlane]:
     with ControlPlane(programs, free_port(), "ServiceAccount,StorageObjectInUseProtection") as plane:
         # With aggregator routing, the API server calls a ready endpoint of a webhook's Service, as kube-proxy would.
         plane.start_api_server(["127.0.0.1"], "--bind-address=127.0.0.1", "--service-cluster-ip-range=10.96.0.0/16",
                                "--enable-priority-and-fairness=false", "--enable-aggregator-routing=true",
                                "--authorization-mode=RBAC", "--client-ca-file=ca.crt", *TOLERATIONS)
-        flags = [*CLIENT, f"--controllers={CONTROLLERS}", *TIMERS]
+        yield plane
+
+
+def start_machines(plane: ControlPlane, *commands: list[str]) -> Machines:
+    """Adds the control plane node, whose mirror pods show these commands."""
+    # The API server responds before its caches are filled and its own namespaces exist.
+    time.sleep(8)
+    machines = Machines(plane)
+    node = node_object(Node("control", "control", "control"), "control", machines.call("GET", "/version")["gitVersion"])
+    node["metadata"]["labels"]["node-role.kubernetes.io/control-plane"] = ""
+    node["spec"]["taints"] = [{"key": "node-role.kubernetes.io/control-plane", "effect": "NoSchedule"}]
+    node = machines.add_node(node)
+    for it in (*(mirror_pod(node, command) for command in commands), *shared_objects()):
+        machines.create(it)
+    return machines
+
+
+@contextlib.contextmanager
+def running(programs: pathlib.Path, has_scheduler: bool = True) -> Iterator[Machines]:
+    with api_server(programs) as plane:
         if has_scheduler:
             plane.start("kube-scheduler", *CLIENT)
-        plane.start("kube-controller-manager", *flags)
-        # The API server responds before its caches are filled and its own namespaces exist.
-        time.sleep(8)
-        machines = Machines(plane)
-        node = node_object(Node("control", "control", "control"), "control", machines.call("GET", "/version")["gitVersion"])
-        node["metadata"]["labels"]["node-role.kubernetes.io/control-plane"] = ""
-        node["spec"]["taints"] = [{"key": "node-role.kubernetes.io/control-plane", "effect": "NoSchedule"}]
-        for it in (mirror_pod(machines.add_node(node), ["kube-controller-manager", *flags]), *shared_objects()):
-            machines.create(it)
-        yield machines
+        plane.start("kube-controller-manager", *CLIENT, *MANAGER)
+        yield start_machines(plane, ["kube-controller-manager", *CLIENT, *MANAGER])
+
+
+def ca_bundle(plane: ControlPlane) -> str:
+    return base64.b64encode((plane.folder / "ca.crt").read_bytes()).decode()
 
 
 def add_cluster(machines: Machines, cluster: Cluster) -> None:
@@ -67,7 +85,7 @@ def add_webhooks(machines: Machines, clusters: list[Cluster]) -> collections.Cou
             review = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
             if machines.is_alive(machines.pod_at[self.connection.getsockname()[0]]):
                 request = review.pop("request")
-                admitted[request["namespace"].split("-")[0]] += 1
+                admitted[request.get("namespace", "").split("-")[0]] += 1
                 body = json.dumps({**review, "response": {"uid": request["uid"], "allowed": True}}).encode()
                 self.send_response(200)
                 self.send_header("Content-Type", "application/json")
@@ -92,5 +110,5 @@ def add_webhooks(machines: Machines, clusters: list[Cluster]) -> collections.Cou
     machines.plane.callback(server.shutdown)
     for it in clusters:
         if it.webhook:
-            machines.create(webhook_object(it.webhook, it.name, base64.b64encode((folder / "ca.crt").read_bytes()).decode()))
+            machines.create(webhook_object(it.webhook, it.name, ca_bundle(machines.plane)))
     return admitted

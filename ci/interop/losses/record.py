@@ -12,7 +12,7 @@ import re
 import sys
 import time
 
-from clusters import Cluster, generate
+from clusters import Cluster, Workload, generate
 from machines import Machines, is_ready
 from manifests import VERSIONS, Json, collection, path_of
 from plane import add_cluster, add_webhooks, running
@@ -43,10 +43,13 @@ def save_dumps(machines: Machines, clusters: list[Cluster], folder: pathlib.Path
 class Recording:
     """A pod counts while the API server shows it as ready and not terminating, and its machine runs."""
 
-    def __init__(self, machines: Machines, cluster: Cluster) -> None:
-        self.machines, self.cluster = machines, cluster
-        self.states = {uid: self.state(pod) for uid, pod in list(machines.pods.items())
-                       if pod["metadata"]["namespace"].startswith(f"{cluster.name}-")}
+    def __init__(self, machines: Machines, cluster: Cluster, seconds: int) -> None:
+        self.machines, self.cluster, self.seconds = machines, cluster, seconds
+        self.workloads = {it.name: it for it in cluster.workloads}
+        self.states: dict[str, dict[str, str]] = {it.name: {} for it in cluster.workloads}
+        for uid, pod in list(machines.pods.items()):
+            if cluster_of(pod) == cluster.name:
+                self.states[pod["metadata"]["labels"]["app"]][uid] = self.state(pod)
         self.before = {it.subject: len(self.ready(it.name)) for it in cluster.workloads}
         self.counts: dict[str, list[tuple[float, int]]] = {it.subject: [] for it in cluster.workloads}
         self.events: list[str] = []
@@ -54,7 +57,8 @@ class Recording:
                           for it in cluster.workloads if it.budget for pod in self.ready(it.name)[:1]}
         machines.lose(cluster.lost, cluster.deletes_nodes)
         self.began = time.monotonic()
-        self.count(0)
+        for it in cluster.workloads:
+            self.count(it, 0)
 
     @staticmethod
     def state(pod: Json) -> str:
@@ -63,8 +67,8 @@ class Recording:
         return f"{pod['metadata']['name']} {word} on {pod['spec'].get('nodeName', 'no node')}"
 
     def ready(self, workload: str) -> list[Json]:
-        pods = (self.machines.pods[uid] for uid in self.states if self.machines.is_alive(uid))
-        return [it for it in pods if it["metadata"]["labels"]["app"] == workload and is_ready(it)]
+        pods = (self.machines.pods[uid] for uid in self.states[workload] if self.machines.is_alive(uid))
+        return [it for it in pods if is_ready(it)]
 
     def may_evict(self, pod: Json) -> bool:
         try:
@@ -76,21 +80,22 @@ class Recording:
             return False
         return True
 
-    def count(self, seconds: float) -> None:
-        for it in self.cluster.workloads:
-            counts, pods = self.counts[it.subject], len(self.ready(it.name))
-            if not counts or counts[-1][1] != pods:
-                counts.append((seconds, pods))
+    def count(self, workload: Workload, seconds: float) -> None:
+        counts, pods = self.counts[workload.subject], len(self.ready(workload.name))
+        if not counts or counts[-1][1] != pods:
+            counts.append((seconds, pods))
 
     def observe(self, pod: Json) -> None:
         uid, seconds = pod["metadata"]["uid"], round(time.monotonic() - self.began, 1)
-        if seconds <= OBSERVED_SECONDS and self.states.get(uid) != self.state(pod):
-            self.states[uid] = self.state(pod)
-            self.events.append(f"{seconds} {self.states[uid]}")
-            self.count(seconds)
+        workload = self.workloads[pod["metadata"]["labels"]["app"]]
+        states = self.states[workload.name]
+        if seconds <= self.seconds and states.get(uid) != self.state(pod):
+            states[uid] = self.state(pod)
+            self.events.append(f"{seconds} {states[uid]}")
+            self.count(workload, seconds)
 
     def result(self, admitted: int) -> Json:
-        return {"cluster": dataclasses.asdict(self.cluster), "observed_seconds": OBSERVED_SECONDS,
+        return {"cluster": dataclasses.asdict(self.cluster), "observed_seconds": self.seconds,
                 "ready_before": self.before, "ready": self.counts, "eviction_allowed": self.evictions,
                 "admitted_by_webhook": admitted, "events": self.events}
 
@@ -99,6 +104,16 @@ def wait(machines: Machines, seconds: float) -> None:
     machines.sleep(seconds)
     if machines.late:
         raise TimeoutError(f"this computer is too busy: {len(machines.late)} healthy nodes missed their heartbeats")
+
+
+def begin_recordings(machines: Machines, clusters: list[Cluster], seconds: int) -> dict[str, Recording]:
+    """Stops the machines that each cluster loses."""
+    recordings: dict[str, Recording] = {}
+    machines.observe = lambda pod: recordings[cluster_of(pod)].observe(pod) if cluster_of(pod) in recordings else None
+    for cluster in clusters:
+        recordings[cluster.name] = Recording(machines, cluster, seconds)
+        wait(machines, STAGGER_SECONDS)
+    return recordings
 
 
 def start(machines: Machines, clusters: list[Cluster]) -> None:
@@ -113,11 +128,7 @@ def record(machines: Machines, clusters: list[Cluster], folder: pathlib.Path) ->
     admitted = add_webhooks(machines, clusters)
     save_dumps(machines, clusters, folder)
     print(f"{len(clusters)} clusters are running, with {len(machines.nodes)} nodes.", flush=True)
-    recordings: dict[str, Recording] = {}
-    machines.observe = lambda pod: recordings[cluster_of(pod)].observe(pod) if cluster_of(pod) in recordings else None
-    for cluster in clusters:
-        recordings[cluster.name] = Recording(machines, cluster)
-        wait(machines, STAGGER_SECONDS)
+    recordings = begin_recordings(machines, clusters, OBSERVED_SECONDS)
     for _ in range(OBSERVED_SECONDS):
         wait(machines, 1)
     for name, it in recordings.items():
