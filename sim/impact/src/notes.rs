@@ -81,6 +81,7 @@ pub(crate) fn cautions(
         all.push("The cluster has the Gateway API, but the dump has no HTTPRoutes. To judge their hosts, also pass the output of `kubectl get gateways.gateway.networking.k8s.io,httproutes -A -o json`.".to_owned());
     }
     all.extend(about_zones(model));
+    all.extend(about_providers(model));
     all.extend(about_unready_nodes(model));
     let pools = model
         .nodes
@@ -122,6 +123,15 @@ fn about_zones(model: &Model<'_>) -> Option<String> {
     } else {
         (zones.len() == 1).then(|| format!("All ready nodes are in the zone {first}. If that zone is lost, every workload is down."))
     }
+}
+
+fn about_providers(model: &Model<'_>) -> Option<String> {
+    let ready = || model.nodes.iter().filter(|it| it.is_ready);
+    let unlabeled = ready().filter(|it| it.provider().is_none()).count();
+    (1..ready().count()).contains(&unlabeled).then(|| {
+        let nodes = count_text(unlabeled, "node");
+        format!("The provider label is missing on {nodes}. Such nodes are assumed to survive the loss of any provider.")
+    })
 }
 
 fn about_unready_nodes(model: &Model<'_>) -> Option<String> {

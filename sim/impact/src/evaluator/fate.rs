@@ -42,6 +42,8 @@ pub enum CauseKind {
     Registry,
     /// It waits for something that waits for itself.
     Deadlock,
+    /// No PodDisruptionBudget makes a drain wait for the pods of the last one.
+    OverlappingDrains,
     /// A PodDisruptionBudget refuses an eviction.
     DrainBlocked,
     /// Its data is only in pods that are lost or evicted.

@@ -52,7 +52,7 @@ impl<'a> Finder<'a> {
     /// The causes come first: what a workload needs, and the webhooks and operators that it waits for.
     pub(super) fn candidates(&self, hit: &Hit) -> Vec<Candidate> {
         match hit.cause_kind {
-            CauseKind::ControlPlane => return Vec::new(),
+            CauseKind::ControlPlane | CauseKind::OverlappingDrains => return Vec::new(),
             CauseKind::DrainBlocked if !self.is_single(hit) => {
                 return Vec::from_iter(self.looser_budget(hit));
             }
@@ -117,6 +117,9 @@ impl<'a> Finder<'a> {
             }
             CauseKind::Deadlock => {
                 "Keep one of the workloads that wait for each other running in every failure."
+            }
+            CauseKind::OverlappingDrains => {
+                "Give it a PodDisruptionBudget with `maxUnavailable: 1`."
             }
             CauseKind::Webhook => "Run the webhook in several failure domains.",
             CauseKind::DrainBlocked => "Add a replica, or let the budget allow one eviction.",

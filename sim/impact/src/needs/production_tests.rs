@@ -206,3 +206,15 @@ fn etcd_of_kops_loses_its_quorum_with_a_zone() {
         &["zone-a the control plane"],
     );
 }
+
+#[test]
+fn node_without_a_provider_among_others_gets_a_caution() {
+    let dump = small().nodes("d1", "", "quorate.dev/provider=hetzner");
+    let cautions = dump.run(deployment("shop/web"), "a1").assess().cautions;
+    assert!(
+        cautions
+            .concat()
+            .contains("provider label is missing on 4 nodes"),
+        "{cautions:?}"
+    );
+}

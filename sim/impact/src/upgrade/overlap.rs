@@ -6,7 +6,7 @@
 use super::Upgrades;
 use crate::domain::LossDomain;
 use crate::drains::is_evicted;
-use crate::evaluator::{Fate, LossOutcome};
+use crate::evaluator::{CauseKind, Fate, LossOutcome};
 use crate::needs::Need;
 use crate::result::Hit;
 use quorate_manifest::time::Span;
@@ -29,6 +29,9 @@ impl Upgrades<'_, '_, '_> {
             let fate_of = |pod: usize| outcome.fates.get(&model.scheduled(pod));
             let outage = need.outage(&fate_of, Span::ZERO)?;
             let mut hit = subjects.hit(need, &outage.what, &outage.fate, &outcome);
+            if hit.cause_kind == CauseKind::RecoveryTime {
+                hit.cause_kind = CauseKind::OverlappingDrains;
+            }
             let has_budget = need.pods.iter().all(|it| self.budget_of.contains_key(it));
             hit.cause += match has_budget {
                 true => "; to make each drain wait for the pods of the last one, let its PodDisruptionBudget allow fewer evictions",

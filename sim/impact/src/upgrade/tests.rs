@@ -37,6 +37,11 @@ fn only_a_budget_makes_a_drain_wait_for_the_last_one() {
         let hit = hit(&found, "upgrade-all", "web");
         assert_eq!(hit.back_after_seconds, Some(480));
         assert!(hit.cause.ends_with(advice), "{}", hit.cause);
+        let fixes = crate::fixes(&read(&dump.0), &LossOptions::default(), &found);
+        assert!(
+            fixes[0].summary.ends_with("`maxUnavailable: 1`."),
+            "{fixes:?}"
+        );
     }
     expect(&upgraded(&allowing(1)), &[]);
 }
