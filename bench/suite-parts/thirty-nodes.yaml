@@ -4,6 +4,7 @@ kind: Cluster
 metadata: { name: shop }
 spec:
   kubernetes: { version: 1.36.8, cni: { name: bridge }, localStorage: {} }
+  mesh: { cidr: 10.88.0.0/24 }
   failover: { pods: true, volumes: true }
   providers:
     - { name: htz, type: hetzner, credentials: { env: HCLOUD_TOKEN } }
