@@ -1,5 +1,6 @@
 //! All objects of an input, by their names.
 
+mod calls;
 mod cloud_ties;
 mod missing;
 mod optional;
@@ -8,10 +9,10 @@ mod sanitized;
 #[cfg(test)]
 mod tests;
 
+pub use calls::{Call, ServiceResolver};
 pub use reading::InputFile;
 
 use crate::autoscaling::NodePool;
-use crate::calls::{ConfigMap, Settings};
 use crate::controller::{Autoscaler, Controller, PriorityClass};
 use crate::custom::CustomResource;
 use crate::kind::Kind;
@@ -22,6 +23,7 @@ use crate::pod::Pod;
 use crate::pod_spec::PodSpec;
 use crate::route::{Gateway, IngressClass, Route};
 use crate::service::{PodDisruptionBudget, Service};
+use crate::settings::{ConfigMap, Settings};
 use crate::ties::Collector;
 use crate::unknown::{Unknown, UnknownReason};
 use crate::volume::{Claim, PersistentVolume, StorageClass};

@@ -12,9 +12,9 @@ pub use resources::{ContainerLifetime, peak_of_containers};
 pub(crate) use resources::{PodResources, Resources};
 pub(crate) use security::Violations;
 
-use crate::calls::Settings;
 use crate::metadata::Metadata;
 use crate::quantity::Quantities;
+use crate::settings::Settings;
 use affinity::{Affinity, RawSpread, RawToleration};
 use containers::Container;
 use quorate_manifest::time::Span;

@@ -1,12 +1,14 @@
 //! Reduces the configuration of a pod, and a ConfigMap, to the addresses in it.
 
-use super::addresses::{self, Address};
+mod addresses;
+
 use crate::cursor::value_at;
+use addresses::Address;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
 /// Stands for the namespace of the pod in a host name. No namespace can have this name.
-pub(super) const OWN_NAMESPACE: &str = "-";
+pub(crate) const OWN_NAMESPACE: &str = "-";
 
 /// References between variables could make a value grow exponentially.
 const LONGEST_VALUE: usize = 1 << 16;
@@ -14,16 +16,16 @@ const LONGEST_VALUE: usize = 1 << 16;
 /// What the configuration of a pod says about the servers that it calls.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Settings {
-    pub(super) addresses: Vec<ConfiguredAddress>,
+    pub(crate) addresses: Vec<ConfiguredAddress>,
     /// The ConfigMaps that it uses, each with the key if it uses only one.
-    pub(super) config_maps: Vec<(String, Option<String>)>,
+    pub(crate) config_maps: Vec<(String, Option<String>)>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct ConfiguredAddress {
+pub(crate) struct ConfiguredAddress {
     /// The setting, without its value: `variable DATABASE_URL`.
-    pub(super) evidence: String,
-    pub(super) address: Address,
+    pub(crate) evidence: String,
+    pub(crate) address: Address,
 }
 
 /// The addresses in a ConfigMap, by key.
@@ -152,7 +154,7 @@ impl ConfigMap {
     }
 
     /// Those of one key, or of all.
-    pub(super) fn addresses(&self, key: Option<&str>) -> impl Iterator<Item = &ConfiguredAddress> {
+    pub(crate) fn addresses(&self, key: Option<&str>) -> impl Iterator<Item = &ConfiguredAddress> {
         let keys = self
             .0
             .iter()

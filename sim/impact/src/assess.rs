@@ -29,7 +29,8 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
     let only: BTreeSet<&String> = options.only.iter().collect();
     let mut unknowns = [unknowns(&model), invalid_flags, invalid_limits].concat();
     let mut losses = Vec::new();
-    unknowns.extend_from_slice(&judge.subjects.needs.unknowns);
+    let needs = &judge.subjects.needs;
+    unknowns.extend_from_slice(&needs.unknowns);
     for kind in LossKind::ALL {
         let all = domains(&model, kind);
         unknowns.extend(untried(kind, &all, options));
@@ -44,11 +45,7 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
                 _ if !required && all.len() == 1 && kind != LossKind::Spot => continue,
                 _ => judge.lose(&mut cluster, domain),
             };
-            judge
-                .subjects
-                .needs
-                .graph
-                .propagate(&mut result, options.rto);
+            needs.graph.propagate(&mut result, options.rto);
             losses.push(LossResult { required, ..result });
         }
     }
@@ -64,7 +61,6 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
     let verdicts = losses.iter().filter(|it| it.required).map(|it| it.verdict);
     let is_unknown = losses.is_empty() || unknowns.iter().any(|it| it.changes_verdict);
     let verdicts = verdicts.chain(is_unknown.then_some(LossVerdict::NotJudged));
-    let needs = &judge.subjects.needs;
     let is_managed = judge.control_plane.servers.is_empty();
     Assessment {
         verdict: verdicts.max().unwrap_or(LossVerdict::Holds),

@@ -21,8 +21,7 @@ pub use input::{
     Registry, Replacement, Support, VolumeMove,
 };
 pub use outcome::{LossOutcome, RecoveryPhases};
-pub use rate_limits::RateLimits;
-pub use token_bucket::RateLimit;
+pub use token_bucket::{RateLimit, RateLimits};
 
 use quorate_placement::{Cluster, Pod};
 

@@ -70,7 +70,7 @@ impl<'m, 'a> Subjects<'m, 'a> {
                 hits.push(self.hit(need, &outage.what, &outage.fate, outcome));
             }
             if noticed > self.rto_of(need) && need.pods.iter().any(|it| fate_of(*it).is_some()) {
-                let what = "sends some requests to lost pods";
+                let what = Hit::LOSES_REQUESTS;
                 hits.push(self.hit(need, what, &Fate::Back(noticed), outcome));
             }
         }

@@ -127,7 +127,7 @@ pub struct HostOutage {
     pub verdict: LossVerdict,
     /// The chain has an inferred dependency, so the outage does not fail the check.
     pub is_inferred: bool,
-    /// Some of its backends keep serving.
+    /// Some of its requests keep succeeding.
     pub is_partial: bool,
     /// When it is back at the latest; none if it does not come back, or if no time is known.
     pub back_after_seconds: Option<u64>,
@@ -279,6 +279,9 @@ impl LossResult {
 }
 
 impl Hit {
+    /// What happens to a subject that keeps enough pods, until Kubernetes has marked the lost ones.
+    pub(crate) const LOSES_REQUESTS: &str = "sends some requests to lost pods";
+
     /// Something without pods of its own that does not recover.
     pub(crate) fn lasting(subject: String, line: usize, kind: CauseKind, cause: String) -> Self {
         Self {

@@ -27,10 +27,6 @@ const FAST_PROMOTION: Span = Span::from_secs(14);
 #[derive(Default)]
 pub(super) struct PostgresClusters(BTreeMap<Name, ClusterSpec>);
 
-pub(super) fn postgres_kind() -> OwnerKind {
-    OwnerKind::of("postgresql.cnpg.io/v1", "Cluster")
-}
-
 impl PostgresClusters {
     /// Adds what a Cluster says beyond its pods and claims. Leaves the workloads of other sources as they are.
     pub(super) fn complete(

@@ -1,6 +1,5 @@
 //! The controllers that become workloads, with their names and replicas.
 
-use super::postgres::postgres_kind;
 use crate::controller::{Autoscaler, Controller};
 use crate::metadata::{Name, OwnerKind, OwnerReference};
 use crate::objects::Objects;
@@ -10,6 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The longest name of a workload.
 const NAME_MAX: usize = 63;
+
+pub(super) fn postgres_kind() -> OwnerKind {
+    OwnerKind::of("postgresql.cnpg.io/v1", "Cluster")
+}
 
 /// A controller that no other controller in the files manages.
 pub(super) struct ImportSource<'a> {

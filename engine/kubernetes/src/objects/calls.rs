@@ -2,16 +2,13 @@
 //!
 //! Any of that text can be a credential. So a [`Call`] has only the names of a Service and of a setting.
 
-mod addresses;
-mod settings;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use settings::{ConfigMap, Settings};
-
+use super::Objects;
 use crate::metadata::Name;
-use crate::objects::Objects;
 use crate::pod_spec::PodSpec;
+use crate::settings::OWN_NAMESPACE;
 use std::collections::BTreeMap;
 
 /// A Service that the configuration of a pod names.
@@ -47,7 +44,7 @@ impl<'a> ServiceResolver<'a> {
     #[must_use]
     pub fn resolve(&self, host: &str, namespace: &str) -> Option<&'a Name> {
         let find = |name: &str, namespace_label: &str| {
-            let is_own = namespace_label == settings::OWN_NAMESPACE;
+            let is_own = namespace_label == OWN_NAMESPACE;
             let name = Name {
                 namespace: if is_own { namespace } else { namespace_label }.to_owned(),
                 name: name.to_owned(),

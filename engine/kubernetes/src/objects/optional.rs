@@ -2,11 +2,11 @@
 
 use super::Objects;
 use crate::autoscaling;
-use crate::calls::ConfigMap;
 use crate::cursor::text_at;
 use crate::kind::Kind;
 use crate::metadata::Name;
 use crate::route::{Gateway, IngressClass, Route};
+use crate::settings::ConfigMap;
 use crate::stream::RawObject;
 use serde_json::Value;
 

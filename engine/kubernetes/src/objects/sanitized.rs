@@ -1,7 +1,7 @@
 //! A dump with only what the reader has used, which therefore gets the same verdicts.
 
 use super::Objects;
-use crate::calls::ServiceResolver;
+use super::calls::ServiceResolver;
 use crate::error::ReadError;
 use crate::kind::Kind;
 use crate::stream::RawObject;

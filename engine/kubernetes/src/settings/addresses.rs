@@ -19,9 +19,9 @@ const OTHER_NAMES: [&str; 6] = [
 /// A host that may be a Service. Until it matches one, it can be any text, and must not be shown.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Address {
-    pub(super) host: String,
+    pub(crate) host: String,
     /// The Service has to have this port, because `redis:7` can also be an image.
-    pub(super) required_port: Option<u16>,
+    pub(crate) required_port: Option<u16>,
 }
 
 /// The addresses in the value of the setting with this name. A file has the names of its settings in its text.

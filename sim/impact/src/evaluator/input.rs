@@ -1,7 +1,7 @@
 //! What the evaluator has to know besides the scheduler's state. A dump and a design both produce it.
 
 use super::fate::Fate;
-use super::rate_limits::RateLimits;
+use super::token_bucket::RateLimits;
 use quorate_manifest::time::Span;
 use quorate_placement::{Node, Pod, ResourceList, Standing, TemplateId};
 use quorate_rules::{Timers, ZoneHealth};

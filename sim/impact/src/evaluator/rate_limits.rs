@@ -24,29 +24,6 @@ const NODE_REQUESTS: usize = 8;
 /// The node lifecycle controller looks at so many nodes at once.
 const NODE_WORKERS: usize = 8;
 
-/// The limits of the clients that replace pods.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct RateLimits {
-    /// That of each controller in the controller manager.
-    pub controller: RateLimit,
-    /// That of the scheduler.
-    pub scheduler: RateLimit,
-}
-
-/// The defaults of Kubernetes.
-impl Default for RateLimits {
-    fn default() -> Self {
-        let limit = |qps: u64, burst| RateLimit {
-            interval: Span::from_ms(1_000 / qps),
-            burst,
-        };
-        Self {
-            controller: limit(20, 30),
-            scheduler: limit(50, 100),
-        }
-    }
-}
-
 /// The controller that takes a pod off its lost node.
 #[derive(Clone, Copy)]
 enum Remover {

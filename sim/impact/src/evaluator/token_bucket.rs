@@ -1,4 +1,4 @@
-//! The rate limit of one client of the API server, and the queue of pods that wait for it.
+//! The rate limits of the API server's clients, and the queue of pods that wait for one.
 
 use quorate_manifest::time::Span;
 use std::cmp::Reverse;
@@ -11,6 +11,29 @@ pub struct RateLimit {
     pub interval: Span,
     /// `--kube-api-burst`.
     pub burst: u64,
+}
+
+/// The limits of the clients that replace pods.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RateLimits {
+    /// That of each controller in the controller manager.
+    pub controller: RateLimit,
+    /// That of the scheduler.
+    pub scheduler: RateLimit,
+}
+
+/// The defaults of Kubernetes.
+impl Default for RateLimits {
+    fn default() -> Self {
+        let limit = |qps: u64, burst| RateLimit {
+            interval: Span::from_ms(1_000 / qps),
+            burst,
+        };
+        Self {
+            controller: limit(20, 30),
+            scheduler: limit(50, 100),
+        }
+    }
 }
 
 /// When each pod enters a queue and when it leaves, in ascending order.

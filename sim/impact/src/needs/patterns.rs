@@ -50,6 +50,12 @@ impl Unmatched {
         };
         let workloads = model.workloads.iter();
         names.extend(workloads.filter_map(|it| Some((it.title.split(' ').next()?, &it.name))));
+        names.extend(
+            objects
+                .routes
+                .keys()
+                .map(|(kind, name)| (kind.name(), name)),
+        );
         let mut found = Self::default();
         for pattern in requirements.patterns() {
             if let Some(hint) = hint(pattern, &names).filter(|_| is_for_no_controller(pattern)) {

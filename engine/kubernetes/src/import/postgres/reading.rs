@@ -1,13 +1,14 @@
 //! Turns the Clusters of CloudNativePG from custom resources into controllers. Dumps need none of this: they have
 //! the pods.
 
+use super::PostgresClusters;
 use super::spec::ClusterSpec;
-use super::{PostgresClusters, postgres_kind};
 use crate::classification::filter;
 use crate::cloudnative_pg::SUSPENSIONS;
 use crate::controller::Controller;
 use crate::cursor::text_at;
 use crate::error::ReadError;
+use crate::import::source::postgres_kind;
 use crate::kind::Kind;
 use crate::metadata::{Name, Object, OwnerKind};
 use crate::objects::Objects;

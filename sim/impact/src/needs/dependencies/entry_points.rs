@@ -135,11 +135,16 @@ impl<'a> Builder<'_, 'a> {
             let Some(usual) = self.objective_of(backend) else {
                 continue;
             };
-            let declared = self
-                .options
-                .requirements
-                .of(kind.name(), name)
-                .or(&Declared::of(&route.annotations));
+            let annotated = Declared::of(&route.annotations);
+            // A pattern for a whole namespace must not override the objectives of single workloads.
+            let declared = Declared {
+                rto: annotated.rto,
+                ..self
+                    .options
+                    .requirements
+                    .of(kind.name(), name)
+                    .or(&annotated)
+            };
             let rto = declared.rto.unwrap_or(usual);
             let from =
                 *from.get_or_insert_with(|| self.add_entry_point(host.to_owned(), route.line, rto));

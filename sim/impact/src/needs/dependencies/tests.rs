@@ -318,3 +318,30 @@ fn findings_are_ordered_by_what_they_take_down() {
         ["StatefulSet db/postgres", "StatefulSet a/exporter"]
     );
 }
+
+#[test]
+fn host_is_partly_down_until_its_lost_pods_are_marked() {
+    let site = small().serve(deployment("shop/web").declare("rto", "10s"), "a1 b1");
+    let found = site
+        .and(ingress("shop/site", "shop.example.com", &[("/", "web")]))
+        .assess();
+    assert!(
+        headline(&found).starts_with("shop.example.com is partly down for"),
+        "{}",
+        headline(&found)
+    );
+}
+
+#[test]
+fn objective_of_a_workload_overrides_that_of_its_namespace_for_its_host() {
+    let file = "workloads: [{match: shop, rto: 1m}, {match: shop/web, rto: 1h}, {match: Ingress shop/site, independent-of: x}]";
+    let site = small().serve(deployment("shop/web"), "a1");
+    let found = site
+        .and(ingress("shop/site", "shop.example.com", &[("/", "web")]))
+        .assess_with(&LossOptions {
+            requirements: Requirements::read(file).unwrap(),
+            ..nodes()
+        });
+    expect(&found, &[]);
+    assert_eq!(found.unknowns, []);
+}
