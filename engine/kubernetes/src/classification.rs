@@ -48,10 +48,12 @@ pub fn class_of_field(kind: Kind, path: &[&str]) -> Option<Class> {
     let (last, parents) = path.split_last()?;
     let mut section = FIELDS.section(kind.name())?;
     for name in parents {
-        let Content::Fields(at) = section.entry(name.as_bytes())?.content else {
-            return None;
+        section = match section.entry(name.as_bytes())?.content {
+            Content::Fields(at) => &FIELDS.0[at],
+            // The search for addresses covers everything inside.
+            Content::Settings => return Some(Class::Modeled),
+            Content::Whole | Content::Flags => return None,
         };
-        section = &FIELDS.0[at];
     }
     section.entry(last.as_bytes()).map(|it| it.class)
 }
