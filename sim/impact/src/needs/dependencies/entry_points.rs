@@ -75,6 +75,29 @@ impl<'a> Builder<'_, 'a> {
                 .extend(service.map(|it| (host, vec![it])));
         }
         self.add_load_balancers(&gateways, ignored);
+        self.note_unjudged_routes();
+    }
+
+    fn note_unjudged_routes(&mut self) {
+        let objects = self.model.objects;
+        let is_outside = |rule: &RouteRule| {
+            objects
+                .services
+                .get(&rule.service)
+                .is_some_and(|it| it.selector.is_none())
+        };
+        let unjudged = objects
+            .routes
+            .iter()
+            .filter(|(_, route)| route.parents.is_empty() || route.rules.iter().all(is_outside));
+        let names =
+            Vec::from_iter(unjudged.map(|((kind, name), _)| format!("{} {name}", kind.name())));
+        if !names.is_empty() {
+            self.graph.cautions.push(format!(
+                "These routes get no verdict, because they have no Gateway as a parent, or no Service with a selector as a backend: {}.",
+                some_of(names.iter().map(String::as_str), NAMED)
+            ));
+        }
     }
 
     /// A rule without a host gets those of its Gateways, or else the name of its object.

@@ -345,3 +345,21 @@ fn objective_of_a_workload_overrides_that_of_its_namespace_for_its_host() {
     expect(&found, &[]);
     assert_eq!(found.unknowns, []);
 }
+
+#[test]
+fn routes_without_a_verdict_are_named() {
+    let route = json!({"parentRefs": [{"kind": "ListenerSet", "name": "edge"}], "rules": [{"backendRefs": [{"name": "web"}]}]});
+    let dump = shop(web())
+        .service("shop/legacy", "")
+        .and(ingress("shop/old", "old.example.com", &[("/", "legacy")]))
+        .and(object(
+            "gateway.networking.k8s.io/v1/HTTPRoute",
+            "shop/new",
+            route,
+        ));
+    let cautions = dump.assess().cautions.concat();
+    assert!(
+        cautions.contains("backend: Ingress shop/old, HTTPRoute shop/new."),
+        "{cautions}"
+    );
+}
