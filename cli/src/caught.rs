@@ -26,9 +26,12 @@ pub(crate) struct CaughtPanic {
 pub(crate) fn catch<T>(work: impl FnOnce() -> T) -> Result<T, CaughtPanic> {
     KEEPS_PANICS.call_once(|| {
         let print = panic::take_hook();
-        panic::set_hook(Box::new(move |info| match IS_CAUGHT.get() {
-            true => LAST_PANIC.set(Some(info.to_string())),
-            false => print(info),
+        panic::set_hook(Box::new(move |info| {
+            if IS_CAUGHT.get() {
+                LAST_PANIC.set(Some(info.to_string()))
+            } else {
+                print(info)
+            }
         }));
     });
     IS_CAUGHT.set(true);

@@ -129,9 +129,10 @@ fn check_all(args: &CheckArgs) -> (Vec<CheckedInput>, Vec<String>) {
         for file in &files.own {
             // A scenario may miss the objectives of its manifest, so the manifest's own check comes first.
             for one in check(file) {
-                match one.name == file.to_string_lossy() {
-                    true => checked.push(one),
-                    false => referenced.push(one),
+                if one.name == file.to_string_lossy() {
+                    checked.push(one)
+                } else {
+                    referenced.push(one)
                 }
             }
         }

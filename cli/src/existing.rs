@@ -148,9 +148,10 @@ fn describe(args: &ReportArgs, source: &Source) -> Result<Exit, Exit> {
     export_metrics(&answer, &args.existing)?;
     // As with a manifest, a report fails only by objectives that the user has set.
     Ok(
-        match args.existing.objective().is_some() || args.fail_on_unknown {
-            true => exit(answer.verdict()),
-            false => Exit::Fine,
+        if args.existing.objective().is_some() || args.fail_on_unknown {
+            exit(answer.verdict())
+        } else {
+            Exit::Fine
         },
     )
 }
@@ -169,9 +170,10 @@ pub(crate) fn compared_dump(
     file: &std::path::Path,
     args: &ReportArgs,
 ) -> Result<Option<Dump>, Exit> {
-    let into = match args.is_move {
-        true => quorate_kubernetes::Objects::with_ties(),
-        false => quorate_kubernetes::Objects::default(),
+    let into = if args.is_move {
+        quorate_kubernetes::Objects::with_ties()
+    } else {
+        quorate_kubernetes::Objects::default()
     };
     let Some((name, objects)) = crate::input::dump(&[file.to_owned()], into) else {
         return Ok(None);

@@ -79,9 +79,10 @@ fn find<'a>(formats: &'a [Field], wanted: &str) -> Result<(String, &'a Field), U
     let mut path = field.name.clone();
     for name in names {
         let Some(below) = field.field(name) else {
-            return Err(match path == MANIFEST {
-                true => unknown_beginning(formats, wanted),
-                false => unknown_name(&path, field, name),
+            return Err(if path == MANIFEST {
+                unknown_beginning(formats, wanted)
+            } else {
+                unknown_name(&path, field, name)
             });
         };
         (path, field) = (path_below(&path, &below.name), below);
@@ -132,9 +133,10 @@ fn unknown_beginning(formats: &[Field], wanted: &str) -> UnknownField {
     }
     meant.sort_by_key(|path| path.matches('.').count());
     meant.truncate(4);
-    let fix = match meant.is_empty() {
-        true => "`quorate explain --recursive` lists all fields of a manifest".to_owned(),
-        false => format!("write `{}`", meant.join("` or `")),
+    let fix = if meant.is_empty() {
+        "`quorate explain --recursive` lists all fields of a manifest".to_owned()
+    } else {
+        format!("write `{}`", meant.join("` or `"))
     };
     let message = format!("`{wanted}` is neither the path of a field nor the code of a finding");
     UnknownField { message, fix }

@@ -57,20 +57,21 @@ pub(crate) fn run(args: &InitArgs) -> Exit {
         terminal::print(&format!("{FOR_EDITORS}{text}"));
         return Exit::Fine;
     }
-    let files = match args.is_sized() {
+    let files = if args.is_sized() {
+        #[cfg(not(feature = "reports"))]
+        return refuse("this build has no prices, so it cannot size a cluster");
         #[cfg(feature = "reports")]
-        true => match sized::files(cluster, args) {
+        match sized::files(cluster, args) {
             Ok(files) => files,
             Err(exit) => return exit,
-        },
-        #[cfg(not(feature = "reports"))]
-        true => return refuse("this build has no prices, so it cannot size a cluster"),
-        false => StarterFiles {
+        }
+    } else {
+        StarterFiles {
             manifest: text,
             workloads: None,
             summary: next_steps::text(&cluster, file, args),
             exit: Exit::Fine,
-        },
+        }
     };
     if let Err(error) = write(file, &files) {
         return refuse(&error);
@@ -137,9 +138,10 @@ fn name_of(file: &Path) -> String {
     let lower = stem.to_lowercase();
     let words = lower.split(|c: char| !c.is_ascii_alphanumeric());
     let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
-    match words.is_empty() {
-        true => "cluster".to_owned(),
-        false => words.join("-"),
+    if words.is_empty() {
+        "cluster".to_owned()
+    } else {
+        words.join("-")
     }
 }
 

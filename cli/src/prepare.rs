@@ -49,9 +49,10 @@ pub(crate) fn prepare(files: &ChaosFiles<'_>) -> Result<Prepared, Vec<CheckedInp
             }
         }
     }
-    match all_ready {
-        true => Ok((prepared, checked)),
-        false => Err(checked),
+    if all_ready {
+        Ok((prepared, checked))
+    } else {
+        Err(checked)
     }
 }
 

@@ -13,9 +13,10 @@ pub(crate) fn unwritable(path: &Path, error: &std::io::Error) -> Exit {
 
 /// The summary of a report; with `full`, its verdict and all its sections.
 pub(crate) fn printed(summary: &Summary, page: &Page, full: bool) -> String {
-    match full {
-        true => quorate_pages::terminal::whole(&summary.verdict, page, terminal::width()),
-        false => quorate_pages::terminal::summary(summary, terminal::width()),
+    if full {
+        quorate_pages::terminal::whole(&summary.verdict, page, terminal::width())
+    } else {
+        quorate_pages::terminal::summary(summary, terminal::width())
     }
 }
 

@@ -26,8 +26,9 @@ pub(crate) fn run(args: &RenderArgs) -> Exit {
         let coloured = terminal::stderr_coloured();
         terminal::eprint(&diagnostics::rendered(&[checked], coloured));
     }
-    match has_errors || text.is_none() {
-        true => Exit::Failed,
-        false => Exit::Fine,
+    if has_errors || text.is_none() {
+        Exit::Failed
+    } else {
+        Exit::Fine
     }
 }

@@ -57,9 +57,10 @@ fn report_files(args: &Args, can_have_dumps: bool) -> Result<Exit, Exit> {
     output::writable(args)?;
     let mut document = evaluate(args, manifests, &data)?;
     let copy = advised_file::add_diffs(&mut document.reports, &inputs.texts);
-    let (page, summary) = match has_columns {
-        true => columns::complete(args, &inputs, &data, &mut document),
-        false => (page(args, manifests, &document), summary(args, &document)),
+    let (page, summary) = if has_columns {
+        columns::complete(args, &inputs, &data, &mut document)
+    } else {
+        (page(args, manifests, &document), summary(args, &document))
     };
     let html = || match (manifests, document.reports.as_slice()) {
         ([(file, manifest)], [report]) if !has_columns => {
@@ -98,19 +99,19 @@ fn evaluate(
     };
     let mut reports = Vec::new();
     for (name, manifest) in manifests {
-        let made = match args.change && !reports.is_empty() {
-            true => report_after_change((&manifests[0].1, manifest), data, &options, &mut progress),
-            false => report(manifest, data, &options, &mut progress),
+        let made = if args.change && !reports.is_empty() {
+            report_after_change((&manifests[0].1, manifest), data, &options, &mut progress)
+        } else {
+            report(manifest, data, &options, &mut progress)
         };
         reports.push(made.map_err(|full| refused(&format!("{name}: {full}")))?);
     }
-    let change = match args.change {
-        false => None,
-        true => {
-            let (old, new) = (&manifests[0].1, &manifests[1].1);
-            let made = forecast_change(old, new, data, args.seeds, &mut progress);
-            Some(made.map_err(|full| refused(&full.to_string()))?)
-        }
+    let change = if args.change {
+        let (old, new) = (&manifests[0].1, &manifests[1].1);
+        let made = forecast_change(old, new, data, args.seeds, &mut progress);
+        Some(made.map_err(|full| refused(&full.to_string()))?)
+    } else {
+        None
     };
     bar.finish_and_clear();
     Ok(ReportDocument {

@@ -88,9 +88,10 @@ pub(crate) fn until_logins(mut apply: Command, machines: usize) -> Result<String
         all.push('\n');
     }
     apply.wait().unwrap();
-    match refused.len() == machines {
-        true => Ok(all),
-        false => Err(all),
+    if refused.len() == machines {
+        Ok(all)
+    } else {
+        Err(all)
     }
 }
 

@@ -25,9 +25,10 @@ const PATIENCE: Duration = Duration::from_secs(9);
 
 fn main() -> Result<(), String> {
     let quick = is_quick(std::env::args().skip(1))?;
-    let (cases, series) = match quick {
-        true => (&SLOW_DISKS[..1], QUICK_SERIES),
-        false => (&SLOW_DISKS[..], SERIES),
+    let (cases, series) = if quick {
+        (&SLOW_DISKS[..1], QUICK_SERIES)
+    } else {
+        (&SLOW_DISKS[..], SERIES)
     };
     for (program, asked) in [("etcd", "--version"), ("strace", "-V")] {
         let mut command = Command::new(program);
@@ -135,9 +136,10 @@ struct Cluster {
 impl Cluster {
     fn start() -> Self {
         let memory = Path::new("/dev/shm");
-        let base = match memory.is_dir() {
-            true => memory.to_owned(),
-            false => std::env::temp_dir(),
+        let base = if memory.is_dir() {
+            memory.to_owned()
+        } else {
+            std::env::temp_dir()
         };
         let folder = base.join(format!("quorate-slow-disk-{}", std::process::id()));
         let peer = |member: usize| format!("http://{}:2380", address(member));

@@ -158,12 +158,10 @@ fn remove(text: &str, root: &YamlNode, steps: &[&str]) -> Option<Splice> {
         let entries = own_fields(list);
         let at = entries.iter().position(|it| it.key == *last)?;
         let (before, field) = (&entries[at.checked_sub(1)?], &entries[at]);
-        let bytes = match is_in_line(text, list) {
-            true => before.value.span.end..field.value.span.end,
-            false => {
-                text[..field.key_span.start].trim_end().len()
-                    ..line_end(text, end(text, &field.value))
-            }
+        let bytes = if is_in_line(text, list) {
+            before.value.span.end..field.value.span.end
+        } else {
+            text[..field.key_span.start].trim_end().len()..line_end(text, end(text, &field.value))
         };
         return Some((bytes, String::new()));
     }

@@ -57,9 +57,10 @@ impl<'a> CampaignReports<'a> {
             .into_iter()
             .filter_map(|(path, format)| Some((path.clone()?, format)));
         let opened = requested.map(|(path, format)| {
-            let file = match path.as_os_str() == "-" {
-                true => None,
-                false => Some(File::create(&path).map_err(|error| unwritable(&path, &error))?),
+            let file = if path.as_os_str() == "-" {
+                None
+            } else {
+                Some(File::create(&path).map_err(|error| unwritable(&path, &error))?)
             };
             Ok(OutputFile { path, file, format })
         });
@@ -68,9 +69,10 @@ impl<'a> CampaignReports<'a> {
 
     /// Prints a text where no report goes.
     pub(super) fn print(&self, text: &str) {
-        match self.0.iter().any(|report| report.file.is_none()) {
-            true => terminal::eprint(text),
-            false => terminal::print(text),
+        if self.0.iter().any(|report| report.file.is_none()) {
+            terminal::eprint(text)
+        } else {
+            terminal::print(text)
         }
     }
 
@@ -78,13 +80,12 @@ impl<'a> CampaignReports<'a> {
     pub(super) fn write(&mut self, args: &ChaosArgs, judged: &JudgedCampaign) -> Result<(), Exit> {
         let JudgedCampaign { campaign, gate, .. } = judged;
         if campaign.shard.is_none() {
-            self.print(&match args.full {
-                true => {
-                    let lines = gate.verdict.iter().chain(&gate.changes);
-                    lines.map(|it| plain(it) + "\n").collect::<String>()
-                        + &summary(campaign, terminal::width())
-                }
-                false => gated_summary(campaign, gate, hint(args, campaign), terminal::width()),
+            self.print(&if args.full {
+                let lines = gate.verdict.iter().chain(&gate.changes);
+                lines.map(|it| plain(it) + "\n").collect::<String>()
+                    + &summary(campaign, terminal::width())
+            } else {
+                gated_summary(campaign, gate, hint(args, campaign), terminal::width())
             });
         }
         for report in &mut self.0 {
@@ -107,9 +108,10 @@ fn hint(args: &ChaosArgs, campaign: &ChaosCampaign) -> &'static str {
     #[cfg(not(feature = "reports"))]
     let offers_advice = false;
     let mut failures = campaign.suites.iter().filter(|it| it.demand.is_some());
-    match offers_advice && !args.shards.merge && failures.any(|it| it.missed_run().is_some()) {
-        true => "Use --full to see all results, and --advice to look for the cheapest fix.",
-        false => "Use --full to see all results.",
+    if offers_advice && !args.shards.merge && failures.any(|it| it.missed_run().is_some()) {
+        "Use --full to see all results, and --advice to look for the cheapest fix."
+    } else {
+        "Use --full to see all results."
     }
 }
 

@@ -18,13 +18,13 @@ pub(super) fn seeds(args: &ChaosArgs, scenarios: &[RunnableScenario]) -> Vec<See
             files.len() - 1
         });
         let is_open = scenario.demand.is_some() && args.seed.or(args.seeds).is_none();
-        all.push(match is_open {
-            true if is_here(at) => SeedPlan::AsNeeded,
-            true => SeedPlan::Exactly(Vec::new()),
-            false => {
-                let seeds = chosen(args, scenario).into_iter().zip(file..);
-                SeedPlan::Exactly(seeds.filter(|it| is_here(it.1)).map(|it| it.0).collect())
-            }
+        all.push(if !is_open {
+            let seeds = chosen(args, scenario).into_iter().zip(file..);
+            SeedPlan::Exactly(seeds.filter(|it| is_here(it.1)).map(|it| it.0).collect())
+        } else if is_here(at) {
+            SeedPlan::AsNeeded
+        } else {
+            SeedPlan::Exactly(Vec::new())
         });
     }
     all

@@ -53,9 +53,10 @@ fn body(
     let mut parts: Vec<String> = detailed.iter().map(|it| it.block(coloured)).collect();
     let (mut lines, mut notes) = (String::new(), 0);
     for one in brief {
-        match layout.has_notes || one.severity() != Severity::Note {
-            true => lines += &one.line(),
-            false => notes += one.count(),
+        if layout.has_notes || one.severity() != Severity::Note {
+            lines += &one.line()
+        } else {
+            notes += one.count()
         }
     }
     let (shown, hidden) = hints.split_at(if layout.has_notes { hints.len() } else { 0 });

@@ -103,9 +103,10 @@ impl<'a> RepeatedFinding<'a> {
         let [names, first_names] = messages.map(|text| text.split('`').skip(1).step_by(2));
         let name = names.zip(first_names).find(|(a, b)| a != b);
         let name = name.filter(|_| self.severity() != Severity::Error);
-        let message = match messages[0] == messages[1] {
-            true => String::new(),
-            false => format!(" ({})", messages[0]),
+        let message = if messages[0] == messages[1] {
+            String::new()
+        } else {
+            format!(" ({})", messages[0])
         };
         match (name, file.name == first_file.name) {
             (Some((name, _)), true) => format!("`{name}`"),

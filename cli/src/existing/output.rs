@@ -29,9 +29,10 @@ pub(super) fn write(
         .iter()
         .map(|it| it.0)
         .chain([&args.metrics, &args.save_dump]);
-    match paths.flatten().any(|path| path.as_os_str() == "-") {
-        true => terminal::eprint(summary),
-        false => terminal::print(summary),
+    if paths.flatten().any(|path| path.as_os_str() == "-") {
+        terminal::eprint(summary)
+    } else {
+        terminal::print(summary)
     }
     let mut asked = outputs
         .iter()
@@ -113,9 +114,10 @@ pub(super) fn sarif_report(answer: &Answer<'_>, objects: &Objects) -> String {
     }
     let unknowns = answer.found.unknowns.iter();
     for unknown in unknowns.filter(|it| answer.check.accepts_unknown(it).is_none()) {
-        let finding = match answer.check.fails_on(unknown) {
-            true => Finding::warning("input-not-understood", &root, unknown.why.clone()),
-            false => Finding::note("input-not-understood", &root, unknown.why.clone()),
+        let finding = if answer.check.fails_on(unknown) {
+            Finding::warning("input-not-understood", &root, unknown.why.clone())
+        } else {
+            Finding::note("input-not-understood", &root, unknown.why.clone())
         };
         add(finding, unknown.line, unknown.subject.clone());
     }

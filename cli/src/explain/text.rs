@@ -24,9 +24,10 @@ pub(super) fn of_field(path: &str, field: &Field, recursive: bool, columns: usiz
     if field.fields.is_empty() {
         return text;
     }
-    text += match field.is_choice {
-        true => "\nFIELDS, exactly one of:\n",
-        false => "\nFIELDS:\n",
+    text += if field.is_choice {
+        "\nFIELDS, exactly one of:\n"
+    } else {
+        "\nFIELDS:\n"
     };
     if recursive {
         return text + &tree(&field.fields, 2);

@@ -98,10 +98,12 @@ pub(super) fn region(
         let known = clouds.iter().flat_map(|kind| catalog::regions(*kind));
         let known: Vec<&str> = known.map(|region| region.name).collect();
         let answer = name.to_owned();
-        match known.is_empty() {
-            true => AnswerError::RegionWithoutCloud(answer),
-            false if name == "?" => AnswerError::RegionsWanted(known),
-            false => AnswerError::UnknownRegion { answer, known },
+        if known.is_empty() {
+            AnswerError::RegionWithoutCloud(answer)
+        } else if name == "?" {
+            AnswerError::RegionsWanted(known)
+        } else {
+            AnswerError::UnknownRegion { answer, known }
         }
     })
 }
@@ -109,17 +111,19 @@ pub(super) fn region(
 /// A zone as manifests write it.
 pub(super) fn zone(text: &str) -> Result<String, AnswerError> {
     let zone = text.trim().trim_end_matches('.').to_ascii_lowercase();
-    match zone.contains('.') && is_dns_name(&zone) {
-        true => Ok(zone),
-        false => Err(AnswerError::InvalidZone(text.to_owned())),
+    if zone.contains('.') && is_dns_name(&zone) {
+        Ok(zone)
+    } else {
+        Err(AnswerError::InvalidZone(text.to_owned()))
     }
 }
 
 /// The address or the name of a server.
 pub(super) fn host(text: &str) -> Result<String, AnswerError> {
-    match text.parse::<IpAddr>().is_ok() || is_dns_name(text) {
-        true => Ok(text.to_owned()),
-        false => Err(AnswerError::InvalidHost(text.to_owned())),
+    if text.parse::<IpAddr>().is_ok() || is_dns_name(text) {
+        Ok(text.to_owned())
+    } else {
+        Err(AnswerError::InvalidHost(text.to_owned()))
     }
 }
 

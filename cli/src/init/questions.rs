@@ -186,9 +186,12 @@ fn places(
         let mut own: Vec<_> = given.iter().copied().filter(|it| it.0 == kind).collect();
         if own.is_empty() {
             let question = format!("Regions at {kind} (one or more; ? lists them) [{usual}]: ");
-            own = until_right(ask, &question, |answer| match words(answer).is_empty() {
-                true => regions_in(&[kind], usual),
-                false => regions_in(&[kind], answer),
+            own = until_right(ask, &question, |answer| {
+                if words(answer).is_empty() {
+                    regions_in(&[kind], usual)
+                } else {
+                    regions_in(&[kind], answer)
+                }
             })?;
         }
         places.extend(own.iter().map(|it| place(it.1, image)).enumerate());

@@ -110,9 +110,10 @@ spec:
                 "    localStorage: {}    # the default StorageClass; each volume is on one node, without replicas\n"
             }
         };
-        let metrics = match major_minor(&self.kubernetes) >= Some((1, METRICS_SERVER_MINOR)) {
-            true => "    metricsServer: {}   # for `kubectl top` and HorizontalPodAutoscalers\n",
-            false => "",
+        let metrics = if major_minor(&self.kubernetes) >= Some((1, METRICS_SERVER_MINOR)) {
+            "    metricsServer: {}   # for `kubectl top` and HorizontalPodAutoscalers\n"
+        } else {
+            ""
         };
         format!("{storage}{metrics}")
     }

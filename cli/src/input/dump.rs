@@ -74,9 +74,10 @@ pub(crate) fn overlay(
 }
 
 fn name_of(file: &Path) -> String {
-    match file.as_os_str() == "-" {
-        true => STDIN_NAME.to_owned(),
-        false => file.display().to_string(),
+    if file.as_os_str() == "-" {
+        STDIN_NAME.to_owned()
+    } else {
+        file.display().to_string()
     }
 }
 
@@ -122,11 +123,12 @@ impl Source {
             return Ok(Self::Directory);
         }
         let stream = Stream::new(File::open(path)?)?;
-        Ok(match path.is_file() {
-            true => Self::File {
+        Ok(if path.is_file() {
+            Self::File {
                 is_dump: stream.is_dump(),
-            },
-            false => Self::Pipe(stream),
+            }
+        } else {
+            Self::Pipe(stream)
         })
     }
 

@@ -18,9 +18,10 @@ pub(super) fn is_ignored(rules: &str, path: &str, is_directory: bool) -> bool {
 
 fn applies(rule: &str, path: &str, is_directory: bool) -> bool {
     let pattern = rule.strip_suffix('/').unwrap_or(rule);
-    let subject = match pattern.contains('/') {
-        true => path,
-        false => path.rsplit('/').next().unwrap_or(path),
+    let subject = if pattern.contains('/') {
+        path
+    } else {
+        path.rsplit('/').next().unwrap_or(path)
     };
     let pattern = pattern.strip_prefix('/').unwrap_or(pattern);
     let [pattern, subject] = [pattern, subject].map(|it| Vec::from_iter(it.chars()));

@@ -23,10 +23,12 @@ fn in_chart(files: &[AddonFile], chart: &str, depth: usize) -> Option<(String, O
     let uses_files = read.any(|it| String::from_utf8_lossy(&it.bytes).contains(".Files"));
     files.iter().find_map(|AddonFile { name, bytes }| {
         let path = format!("{chart}/{name}").trim_end_matches('/').to_owned();
-        let found = match is_read_by_helm(name) {
-            true => Opaque::of(bytes),
-            false if uses_files => Opaque::of(bytes).filter(|it| !it.is_expected_at(name)),
-            false => None,
+        let found = if is_read_by_helm(name) {
+            Opaque::of(bytes)
+        } else if uses_files {
+            Opaque::of(bytes).filter(|it| !it.is_expected_at(name))
+        } else {
+            None
         };
         match found {
             None if is_chart_archive(name) => {

@@ -46,9 +46,10 @@ fn list_json() -> String {
 fn list() -> String {
     let rows = ProviderKind::ALL.into_iter().map(|kind| {
         let needs = ProviderRequirements::of(kind);
-        let support = match is_experimental(kind) {
-            true => "experimental",
-            false => "full",
+        let support = if is_experimental(kind) {
+            "experimental"
+        } else {
+            "full"
         };
         [
             kind.to_string(),

@@ -90,14 +90,15 @@ fn print_once(manifest: &Arc<Manifest>, args: &Args) -> Exit {
         terminal::print(&text::text(&status, standbys.trim_end(), &view));
     }
     let plan = &status.plan;
-    match status.unfinished.is_empty()
+    if status.unfinished.is_empty()
         && plan.is_empty()
         && plan.held.is_empty()
         && mesh::is_fully_connected(&status.mesh)
         && !status.health.incidents.iter().any(Incident::is_active)
     {
-        true => Exit::Fine,
-        false => Exit::Changes,
+        Exit::Fine
+    } else {
+        Exit::Changes
     }
 }
 

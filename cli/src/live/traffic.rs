@@ -116,12 +116,13 @@ fn with_avoid(
         return Ok(text.to_owned());
     }
     let path = format!("/spec/providers/{at}/avoid");
-    let operation = match avoid {
-        true => PatchOperation::Add {
+    let operation = if avoid {
+        PatchOperation::Add {
             path,
             value: true.into(),
-        },
-        false => PatchOperation::Remove { path },
+        }
+    } else {
+        PatchOperation::Remove { path }
     };
     let new = edited_over(text, bases, cluster, &operation).filter(|new| read(new) == Some(meant));
     new.ok_or_else(|| AvoidError::NotEditable {

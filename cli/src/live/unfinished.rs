@@ -42,9 +42,10 @@ impl UnfinishedReport<'_> {
 
     fn print(&self, operations: Vec<UnfinishedOperation>) -> Vec<UnfinishedOperation> {
         let text = unfinished::text(&operations);
-        match self.uses_stdout {
-            true => terminal::print(&text),
-            false => terminal::eprint(&text),
+        if self.uses_stdout {
+            terminal::print(&text)
+        } else {
+            terminal::eprint(&text)
         }
         operations
     }

@@ -50,9 +50,10 @@ pub(crate) fn refuse_fixed_settings(preview: &Preview) -> Result<(), Exit> {
         terminal::error(&what);
         terminal::eprint(&format!("  fix: {}\n", plain(&fix)));
     }
-    match preview.refused.is_empty() {
-        true => Ok(()),
-        false => Err(Exit::Failed),
+    if preview.refused.is_empty() {
+        Ok(())
+    } else {
+        Err(Exit::Failed)
     }
 }
 

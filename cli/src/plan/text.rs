@@ -48,9 +48,10 @@ pub(super) fn text(planned: &ShownPlan, full: bool, width: Width) -> String {
     }
     if !plan.is_empty() {
         out.push('\n');
-        out.push_str(&match full {
-            true => table::table(plan, width),
-            false => by_node::text(&plan.steps, width),
+        out.push_str(&if full {
+            table::table(plan, width)
+        } else {
+            by_node::text(&plan.steps, width)
         });
     }
     out

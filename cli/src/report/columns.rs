@@ -43,15 +43,15 @@ pub(super) fn check_flags(args: &Args, inputs: &Inputs) -> Result<(), Exit> {
 /// Returns the file names, or the whole paths if two files have the same name.
 fn headings(args: &Args) -> Vec<String> {
     let names = || args.files.iter().filter_map(|it| it.file_name());
-    match names().collect::<BTreeSet<_>>().len() == args.files.len() {
-        true => names()
+    if names().collect::<BTreeSet<_>>().len() == args.files.len() {
+        names()
             .map(|it| it.to_string_lossy().into_owned())
-            .collect(),
-        false => args
-            .files
+            .collect()
+    } else {
+        args.files
             .iter()
             .map(|it| it.display().to_string())
-            .collect(),
+            .collect()
     }
 }
 
@@ -76,9 +76,12 @@ pub(super) fn complete(
     }));
     let names = headings(args);
     let (mut designs, mut dumps) = (document.reports.iter(), document.existing.iter());
-    let contents = inputs.is_dump.iter().filter_map(|is_dump| match is_dump {
-        true => dumps.next().map(Compared::Existing),
-        false => designs.next().map(Compared::Design),
+    let contents = inputs.is_dump.iter().filter_map(|is_dump| {
+        if is_dump {
+            dumps.next().map(Compared::Existing)
+        } else {
+            designs.next().map(Compared::Design)
+        }
     });
     let columns = names.iter().map(String::as_str).zip(contents).collect();
     let comparison = Comparison { columns, data };

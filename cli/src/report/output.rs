@@ -54,9 +54,10 @@ pub(super) fn write_reports(
         None => printed(summary, page, args.full),
         Some(id) => section_text(page, id)?,
     };
-    match stdout_used {
-        true => terminal::eprint(&text),
-        false => terminal::print(&text),
+    if stdout_used {
+        terminal::eprint(&text)
+    } else {
+        terminal::print(&text)
     }
     Ok(())
 }

@@ -71,9 +71,10 @@ fn result(one: &SarifResult, fingerprint: &str) -> Value {
         "artifactLocation": { "uri": uri(&one.file) },
         "region": { "startLine": span.line, "startColumn": span.column },
     } });
-    let locations = match one.file == STDIN_NAME {
-        true => Vec::new(),
-        false => vec![place],
+    let locations = if one.file == STDIN_NAME {
+        Vec::new()
+    } else {
+        vec![place]
     };
     json!({
         "ruleId": finding.code,

@@ -13,9 +13,10 @@ pub fn bypasses_backend<M: Copy>(
     is_avoided: impl Fn(M) -> bool,
     is_at_avoided_provider: impl Fn(M) -> bool,
 ) -> bool {
-    match is_at_avoided_provider(own) {
-        true => !is_at_avoided_provider(backend),
-        false => is_avoided(backend),
+    if is_at_avoided_provider(own) {
+        !is_at_avoided_provider(backend)
+    } else {
+        is_avoided(backend)
     }
 }
 

@@ -64,9 +64,10 @@ impl ObjectId {
 impl fmt::Display for ObjectId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let kind = self.kind.as_str();
-        match CLUSTER_SCOPED.contains(&kind) || (kind.starts_with("Cluster") && kind != "Cluster") {
-            true => write!(f, "{kind} {}", self.name),
-            false => write!(f, "{kind} {}/{}", self.namespace, self.name),
+        if CLUSTER_SCOPED.contains(&kind) || (kind.starts_with("Cluster") && kind != "Cluster") {
+            write!(f, "{kind} {}", self.name)
+        } else {
+            write!(f, "{kind} {}/{}", self.namespace, self.name)
         }
     }
 }

@@ -113,9 +113,10 @@ fn read(files: &[ObjectFile<'_>]) -> Result<(Objects, PostgresClusters), Box<Fin
         let read = objects.read_file(&input, &mut { file.bytes });
         let read = read.and_then(|()| postgres.take_from(&mut objects, file.bytes, file.namespace));
         if let Err(error) = read {
-            let fix = match file.bytes.windows(2).any(|pair| pair == b"{{") {
-                true => "give the output of `helm template` instead of its templates",
-                false => "fix the file, or list only files that contain Kubernetes objects",
+            let fix = if file.bytes.windows(2).any(|pair| pair == b"{{") {
+                "give the output of `helm template` instead of its templates"
+            } else {
+                "fix the file, or list only files that contain Kubernetes objects"
             };
             let message = format!("{}: {error}", file.name);
             return Err(Box::new(

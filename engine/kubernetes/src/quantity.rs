@@ -34,9 +34,10 @@ impl Quantity {
         let tens = tens + 3 - fraction.len() as i64;
         let power = 10_u128.saturating_pow(u32::try_from(tens.unsigned_abs()).ok()?);
         let scaled = digits.saturating_mul(1 << twos);
-        Some(Self(match tens < 0 {
-            true => scaled.div_ceil(power),
-            false => scaled.saturating_mul(power),
+        Some(Self(if tens < 0 {
+            scaled.div_ceil(power)
+        } else {
+            scaled.saturating_mul(power)
         }))
     }
 }
@@ -124,9 +125,10 @@ impl Quantities {
     /// In the scheduler's units, rounded up.
     pub(crate) fn into_list(self) -> ResourceList {
         let amounts = self.0.into_iter().map(|(name, Quantity(thousandths))| {
-            let amount = match name == ResourceList::CPU {
-                true => thousandths,
-                false => thousandths.div_ceil(1_000),
+            let amount = if name == ResourceList::CPU {
+                thousandths
+            } else {
+                thousandths.div_ceil(1_000)
             };
             // Kubernetes has the same limit.
             (name, amount.min(i64::MAX as u128) as u64)

@@ -75,9 +75,12 @@ impl Settings {
         } else if let Some(value) = variable["value"].as_str() {
             let value = expand(value, variables);
             // A saved dump has the evidence as the name.
-            let evidence = || match name.contains(' ') {
-                true => name.to_owned(),
-                false => format!("variable {name}"),
+            let evidence = || {
+                if name.contains(' ') {
+                    name.to_owned()
+                } else {
+                    format!("variable {name}")
+                }
             };
             self.addresses.extend(configured(name, &value, evidence));
             variables.insert(name.to_owned(), value);

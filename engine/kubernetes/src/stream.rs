@@ -125,9 +125,10 @@ pub(crate) fn begins_with_list(mut input: &[u8]) -> bool {
 
 fn each_piece(input: &mut dyn Read, sink: PieceSink<'_>) -> Result<(), ReadError> {
     let mut text = Utf8Text::new(input)?;
-    match json::begins(text.chunk()?) {
-        true => json::split(&mut text, sink),
-        false => yaml::split(&mut text, sink),
+    if json::begins(text.chunk()?) {
+        json::split(&mut text, sink)
+    } else {
+        yaml::split(&mut text, sink)
     }
 }
 

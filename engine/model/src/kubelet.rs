@@ -32,9 +32,12 @@ pub fn requests_serving_certificates(kubernetes: &Kubernetes) -> bool {
 /// A machine type as a valid label value, if anything is left of it. OpenStack allows any text as a flavor's name.
 #[must_use]
 pub fn instance_type(machine_type: &str) -> Option<String> {
-    let allowed = |c: char| match c.is_ascii_alphanumeric() || "_.".contains(c) {
-        true => c,
-        false => '-',
+    let allowed = |c: char| {
+        if c.is_ascii_alphanumeric() || "_.".contains(c) {
+            c
+        } else {
+            '-'
+        }
     };
     let value: String = machine_type
         .chars()

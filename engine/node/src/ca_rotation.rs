@@ -116,9 +116,10 @@ async fn take_step(
         store_kubelet_certificate(node, &kubelet);
     }
     // Any controller manager may sign the next serving certificate, so all of them must use the new CA by then.
-    let renews_at = match is_control_plane {
-        true => CaRotationStep::Forget,
-        false => CaRotationStep::Use,
+    let renews_at = if is_control_plane {
+        CaRotationStep::Forget
+    } else {
+        CaRotationStep::Use
     };
     if step == renews_at && serving_certificate::current(node).await?.is_some() {
         node.remove(paths::KUBELET_SERVING_CERTIFICATE);

@@ -102,9 +102,10 @@ impl KeyFile {
 
 impl fmt::Display for KeyFile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (before, after) = match self.in_clear {
-            true => ("  - identity: {}\n", ""),
-            false => ("", "  - identity: {}\n"),
+        let (before, after) = if self.in_clear {
+            ("  - identity: {}\n", "")
+        } else {
+            ("", "  - identity: {}\n")
         };
         write!(
             f,

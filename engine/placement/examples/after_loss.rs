@@ -41,9 +41,10 @@ fn judge(case: Case) -> Value {
     let before = cluster.schedule(pods, 0);
     let mut queue = before.pending;
     for node in case.lost.into_iter().map(NodeId) {
-        let state = match case.deleted {
-            true => NodeState::Deleted,
-            false => NodeState::Unreachable,
+        let state = if case.deleted {
+            NodeState::Deleted
+        } else {
+            NodeState::Unreachable
         };
         cluster.set_state(node, state);
         for bound in cluster.pods_on(node).to_vec() {

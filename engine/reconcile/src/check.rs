@@ -293,9 +293,10 @@ impl PlanCheck<'_> {
 
 /// The resource that stands for a node of Kubernetes.
 fn node_id(node: &NodeView) -> ResourceId {
-    let role = match node.control_plane {
-        true => "control-plane",
-        false => "worker",
+    let role = if node.control_plane {
+        "control-plane"
+    } else {
+        "worker"
     };
     node.machine.child(role)
 }

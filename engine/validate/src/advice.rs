@@ -24,9 +24,12 @@ fn kind_of(finding: &Finding) -> (&'static str, String) {
 }
 
 fn follow(mut document: Value, edits: &str, shipped: &Value) -> Value {
-    let pointer = |path: &str| match path.starts_with('/') {
-        true => path.to_owned(),
-        false => format!("/spec/{path}"),
+    let pointer = |path: &str| {
+        if path.starts_with('/') {
+            path.to_owned()
+        } else {
+            format!("/spec/{path}")
+        }
     };
     for (path, text) in edits.split("; ").filter_map(|it| it.split_once('=')) {
         let value = match text.strip_prefix('@') {

@@ -43,9 +43,10 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             found.push(
                 Finding::warning("budget-blocks-drains", &path, message)
                     .why(STUCK)
-                    .fix(match workload.is_object(CLOUDNATIVE_PG) {
-                        true => "set `instances` to 2 or more, or `enablePDB: false`",
-                        false => "set `maxUnavailable: 1` in its place",
+                    .fix(if workload.is_object(CLOUDNATIVE_PG) {
+                        "set `instances` to 2 or more, or `enablePDB: false`"
+                    } else {
+                        "set `maxUnavailable: 1` in its place"
                     }),
             );
         }

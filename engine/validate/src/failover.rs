@@ -56,15 +56,12 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 fn avoided_providers(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let providers = with_paths(view.spec_path("providers"), &view.spec.providers);
     for (path, provider) in providers.filter(|(_, it)| it.avoid) {
-        let why = match view.spec.failover.is_some_and(|it| it.endpoints) {
-            true => {
-                "its load balancers are removed from all DNS records, even if all other load \
+        let why = if view.spec.failover.is_some_and(|it| it.endpoints) {
+            "its load balancers are removed from all DNS records, even if all other load \
                  balancers fail"
-            }
-            false => {
-                "its load balancers are removed from all DNS records; its pods stay in their \
+        } else {
+            "its load balancers are removed from all DNS records; its pods stay in their \
                  Services, because removing them requires `spec.failover`"
-            }
         };
         let message = format!("traffic avoids `{}`", provider.name);
         let finding = Finding::warning("provider-avoided", &path.field("avoid"), message).why(why);

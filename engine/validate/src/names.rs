@@ -237,9 +237,10 @@ fn hosts(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             if address.is_ok_and(|it| !addresses.insert(it)) || is_same_login {
                 let message = format!("the host {} is in the cluster twice", host.address);
                 // With another port, the plan blocks such a host and manages the rest of the cluster.
-                let finding = match is_same_login {
-                    true => Finding::error("duplicate-host", &path.field("address"), message),
-                    false => Finding::warning("duplicate-host", &path.field("address"), message),
+                let finding = if is_same_login {
+                    Finding::error("duplicate-host", &path.field("address"), message)
+                } else {
+                    Finding::warning("duplicate-host", &path.field("address"), message)
                 };
                 found.push(
                     finding

@@ -49,11 +49,10 @@ fn missing(path: &Path, balancer: &LoadBalancer, role: &LbRole) -> Finding {
         "`{}/{}` has no `oldCluster`, so it sends all connections to this cluster",
         balancer.name, role.name
     );
-    let fix = match can_forward(role) {
-        true => "add `oldCluster` to this listener if the old cluster serves its clients",
-        false => {
-            "this listener cannot forward to an old cluster, so move its clients only after the shift"
-        }
+    let fix = if can_forward(role) {
+        "add `oldCluster` to this listener if the old cluster serves its clients"
+    } else {
+        "this listener cannot forward to an old cluster, so move its clients only after the shift"
     };
     Finding::warning("old-cluster-missing", path, message)
         .why("its clients arrive here as soon as DNS moves, even if the application does not run here yet")

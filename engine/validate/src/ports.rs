@@ -69,9 +69,10 @@ pub(super) fn require_port(path: &Path, port: u16, found: &mut Vec<Finding>) {
 fn protocol(path: &Path, role: &LbRole, found: &mut Vec<Finding>) {
     let is_api = role.kind == LbKind::Api;
     if role.protocol == Protocol::Udp && (is_api || role.proxy_protocol) {
-        let (message, fix) = match is_api {
-            true => ("API servers need TCP", "remove `protocol`"),
-            false => ("the PROXY protocol needs TCP", "remove `proxyProtocol`"),
+        let (message, fix) = if is_api {
+            ("API servers need TCP", "remove `protocol`")
+        } else {
+            ("the PROXY protocol needs TCP", "remove `proxyProtocol`")
         };
         found.push(
             Finding::error("load-balancer-over-udp", &path.field("protocol"), message).fix(fix),
@@ -90,19 +91,20 @@ fn protocol(path: &Path, role: &LbRole, found: &mut Vec<Finding>) {
                     .all(|b| matches!(b, b'a'..=b'z' | b'0'..=b'9' | b'-'))
         };
         let parts = reserved.split_once('/');
-        let mistake =
-            match parts.is_some_and(|(namespace, name)| is_name(namespace) && is_name(name)) {
-                false => Some((
-                    format!("`{reserved}` does not name a Service with its namespace"),
-                    "write it like `gateway/traefik`",
-                )),
-                true => (!role.service).then(|| {
-                    (
-                        "no Service can use the port of this listener".to_owned(),
-                        "add `service: true` and remove `targetPort`, or remove `reservedFor`",
-                    )
-                }),
-            };
+        let mistake = if parts.is_some_and(|(namespace, name)| is_name(namespace) && is_name(name))
+        {
+            (!role.service).then(|| {
+                (
+                    "no Service can use the port of this listener".to_owned(),
+                    "add `service: true` and remove `targetPort`, or remove `reservedFor`",
+                )
+            })
+        } else {
+            Some((
+                format!("`{reserved}` does not name a Service with its namespace"),
+                "write it like `gateway/traefik`",
+            ))
+        };
         found.extend(mistake.map(|(message, fix)| {
             Finding::error(
                 "port-reservation-invalid",

@@ -181,9 +181,10 @@ fn third_provider_fix(worst: &str, most: u64, left: u64) -> String {
         "add a control plane pool with `count: {}` at a third provider",
         kept + 1 - left
     );
-    match most == kept {
-        true => add,
-        false => format!("{add}, and keep only {kept} of the members in {worst}"),
+    if most == kept {
+        add
+    } else {
+        format!("{add}, and keep only {kept} of the members in {worst}")
     }
 }
 

@@ -45,9 +45,10 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         {
             let lag = replication.lag;
             let message = format!("replicas of `{name}` are {lag} behind, and the RPO is {rpo}");
-            let lower = match workload.is_object(CLOUDNATIVE_PG) {
-                true => "set `postgresql.synchronous` in its object",
-                false => "lower lag",
+            let lower = if workload.is_object(CLOUDNATIVE_PG) {
+                "set `postgresql.synchronous` in its object"
+            } else {
+                "lower lag"
             };
             found.push(
                 Finding::error("replication-exceeds-rpo", &path.field("lag"), message)

@@ -142,17 +142,18 @@ fn fits_nowhere(
     let mut sizes = workers.filter_map(|pool| view.node_capacity(pool));
     let is_too_large = sizes.all(|node| cpu > node.cpu || memory > node.memory);
     let name = &workload.name;
-    let (path, message, fix) = match is_too_large {
-        true => (
+    let (path, message, fix) = if is_too_large {
+        (
             path.field("requests"),
             format!("no node is large enough for a pod of `{name}`: {cpu} CPU, {memory}"),
             "lower the requests, or use a larger machine type for a worker pool",
-        ),
-        false => (
+        )
+    } else {
+        (
             path.clone(),
             format!("the pods of `{name}` cannot be scheduled on any node"),
             "compare its requests, nodeSelector and tolerations with the pools",
-        ),
+        )
     };
     let why = largest.cluster.explain(template);
     error_or_warning(is_too_large, "workload-fits-nowhere", &path, message)

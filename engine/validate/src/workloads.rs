@@ -45,9 +45,10 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             let timers = Timers::of(kubernetes);
             let grace = Duration(timers.grace);
             let toleration = Duration(workload.own_toleration().unwrap_or(timers.toleration));
-            let more = match view.spec.evicts_early() && workload.is_evicted_early() {
-                true => String::new(),
-                false => format!(" and {toleration} more"),
+            let more = if view.spec.evicts_early() && workload.is_evicted_early() {
+                String::new()
+            } else {
+                format!(" and {toleration} more")
             };
             found.push(
                 Finding::warning("workload-single-pod", &path, message)

@@ -109,9 +109,10 @@ impl RunOutcome {
     /// The expectation that it fails by or, if it passes, the first that is missed and not required.
     #[must_use]
     pub fn missed(&self) -> Option<&ExpectationOutcome> {
-        match self.verdict.is_acceptable() {
-            true => self.expectations.iter().find(|it| it.is_excused()),
-            false => self.decisive(),
+        if self.verdict.is_acceptable() {
+            self.expectations.iter().find(|it| it.is_excused())
+        } else {
+            self.decisive()
         }
     }
 }

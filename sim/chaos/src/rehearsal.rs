@@ -137,9 +137,10 @@ fn all_runs(
         watch.0 = watch.0.min(LONGEST_WATCH);
     }
     let (has_data, has_traffic) = (!settings.data_sets.is_empty(), !listeners.is_empty());
-    let mut goals = match has_traffic {
-        true => vec![MigrationGoal::Share(100), MigrationGoal::Share(0)],
-        false => vec![MigrationGoal::Data(New)],
+    let mut goals = if has_traffic {
+        vec![MigrationGoal::Share(100), MigrationGoal::Share(0)]
+    } else {
+        vec![MigrationGoal::Data(New)]
     };
     let can_return = settings
         .data_sets

@@ -175,9 +175,10 @@ impl SwarmWorld {
         Ok(Self {
             number,
             path: path.to_owned(),
-            clients: match is_built {
-                true => clients(&topology.manifest),
-                false => Vec::new(),
+            clients: if is_built {
+                clients(&topology.manifest)
+            } else {
+                Vec::new()
             },
             survives: rest::survived_domain(&topology.manifest),
             next,

@@ -166,12 +166,13 @@ impl Baseline {
         let keys: BTreeSet<_> = findings.iter().map(GateFinding::key).collect();
         let entries = self.entries.iter().map(|entry| {
             let finding = self.stable(&entry.finding);
-            match keys.contains(&finding.key()) {
-                true => Entry {
+            if keys.contains(&finding.key()) {
+                Entry {
                     finding,
                     ..entry.clone()
-                },
-                false => entry.clone(),
+                }
+            } else {
+                entry.clone()
             }
         });
         self.with_entries(entries.collect())

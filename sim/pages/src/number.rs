@@ -31,9 +31,10 @@ pub(crate) fn number(value: f64) -> String {
 
 /// The size of a bar, such as minutes or euros: nobody needs the digits of a negligible one.
 pub(crate) fn amount(value: f64) -> String {
-    match value > 0.0 && value < 1e-3 {
-        true => "< 0.001".to_owned(),
-        false => number(value),
+    if value > 0.0 && value < 1e-3 {
+        "< 0.001".to_owned()
+    } else {
+        number(value)
     }
 }
 

@@ -85,13 +85,15 @@ impl ChainLink {
     /// The link as one line, for forms without pictures.
     pub(crate) fn line(&self) -> String {
         let Self { relation, name, .. } = self;
-        let line = match relation.is_empty() {
-            true => name.clone(),
-            false => format!("→ {relation} {name}"),
+        let line = if relation.is_empty() {
+            name.clone()
+        } else {
+            format!("→ {relation} {name}")
         };
-        match self.detail.is_empty() {
-            true => line,
-            false => format!("{line} ({})", self.detail),
+        if self.detail.is_empty() {
+            line
+        } else {
+            format!("{line} ({})", self.detail)
         }
     }
 }

@@ -107,9 +107,10 @@ pub fn availability(
         options,
     };
     let (samples, mut ranges) = study.ranges(asked.len());
-    let mut swings = match options.sensitivity {
-        true => study.assumption_effects(asked.len()),
-        false => vec![Vec::new(); asked.len()],
+    let mut swings = if options.sensitivity {
+        study.assumption_effects(asked.len())
+    } else {
+        vec![Vec::new(); asked.len()]
     };
     let window_years = incidents::window(data);
     let unseen = claim::unseen_share(window_years, study.assumed.value("unseen.outage"));

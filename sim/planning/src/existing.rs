@@ -99,9 +99,10 @@ impl ExistingCluster {
 
 /// Returns an amount that may be a lower bound. If no part of it is known, the cell does not show zero.
 pub(crate) fn amount_cell(amount: f64, is_complete: bool, currency: Currency) -> TableCell {
-    match is_complete || amount > 0.0 {
-        true => price_cell(amount, currency).at_least_if(!is_complete),
-        false => TableCell::unknown("unknown"),
+    if is_complete || amount > 0.0 {
+        price_cell(amount, currency).at_least_if(!is_complete)
+    } else {
+        TableCell::unknown("unknown")
     }
 }
 

@@ -93,9 +93,10 @@ pub fn availability_objective(
     Some(ObjectiveResult {
         asked: format!("be available {asked} of the time"),
         met,
-        shortfall: match met {
-            true => 0.0,
-            false => libm::log10(worst.unavailability / allowed.max(1e-9)),
+        shortfall: if met {
+            0.0
+        } else {
+            libm::log10(worst.unavailability / allowed.max(1e-9))
         },
         given: format!(
             "{}: the mean downtime is {:.0} min per year, and {:.0} min are allowed",
@@ -122,12 +123,12 @@ fn survival_result(domain: Domain, whole: &ClusterImpact, rows: &[&LossRow]) -> 
         asked: format!("survive the loss of any one {word}"),
         met: fatal.is_empty(),
         shortfall,
-        given: match fatal.is_empty() {
-            true => format!("none of {} losses causes an outage", rows.len()),
-            false if whole.level() == ImpactLevel::Down => {
-                format!("down even without a loss: {}", parts_down(whole).join(", "))
-            }
-            false => format!("these losses cause an outage: {}", fatal.join(", ")),
+        given: if fatal.is_empty() {
+            format!("none of {} losses causes an outage", rows.len())
+        } else if whole.level() == ImpactLevel::Down {
+            format!("down even without a loss: {}", parts_down(whole).join(", "))
+        } else {
+            format!("these losses cause an outage: {}", fatal.join(", "))
         },
     }
 }
@@ -174,13 +175,15 @@ fn data_loss_result(asked: &str, limit: f64, rows: &[&LossRow]) -> ObjectiveResu
         asked,
         met: lossy.is_empty(),
         shortfall: lossy.len() as f64,
-        given: match lossy.is_empty() {
-            true if limit == 0.0 => "no acknowledged write is lost".to_owned(),
-            true => "only writes within that window are lost".to_owned(),
-            false => format!(
+        given: if !lossy.is_empty() {
+            format!(
                 "more data is lost if one of these fails permanently: {}",
                 lossy.join(", ")
-            ),
+            )
+        } else if limit == 0.0 {
+            "no acknowledged write is lost".to_owned()
+        } else {
+            "only writes within that window are lost".to_owned()
         },
     }
 }

@@ -76,11 +76,12 @@ pub(crate) fn doubted(mut answer: PageAnswer, manifest: &Manifest) -> PageAnswer
 
 /// What stands below the steps. `command` can search for advice.
 pub(crate) fn about_steps(is_empty: bool, command: &str) -> String {
-    match is_empty {
-        true => "No necessary change was found.".to_owned(),
-        false => format!(
+    if is_empty {
+        "No necessary change was found.".to_owned()
+    } else {
+        format!(
             "`quorate {command} --advice` searches for changes that help, tests them, and gives their price."
-        ),
+        )
     }
 }
 
@@ -131,9 +132,10 @@ fn survival(failures: &[RecordedFailure<'_>]) -> PageAnswer {
     let held = titles(|it| it.impact.holds).len();
     PageAnswer {
         question: SURVIVES.to_owned(),
-        figure: match open.len() == failures.len() {
-            true => NOT_JUDGED.to_owned(),
-            false => format!("{held} of {}", count_text(failures.len(), "failure")),
+        figure: if open.len() == failures.len() {
+            NOT_JUDGED.to_owned()
+        } else {
+            format!("{held} of {}", count_text(failures.len(), "failure"))
         },
         tone: match (failed.is_empty(), open.is_empty(), unasked.is_empty()) {
             (false, _, _) => Tone::Bad,

@@ -66,9 +66,10 @@ impl<'a> RequestRoutes<'a> {
 
     /// All calls to a database go to its primary, and each of its pods is the primary equally often.
     fn endpoints(&self, workload: usize, routing: ServiceRouting) -> ServiceEndpoints<'_> {
-        let routing = match self.design.manifest.spec.workloads[workload].is_database() {
-            true => ServiceRouting::AnyPod,
-            false => routing,
+        let routing = if self.design.manifest.spec.workloads[workload].is_database() {
+            ServiceRouting::AnyPod
+        } else {
+            routing
         };
         let pods: Vec<usize> = self.placement.pods[workload]
             .iter()

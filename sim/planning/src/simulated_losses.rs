@@ -242,9 +242,10 @@ fn clients(manifest: &Manifest) -> Vec<Value> {
             continue;
         };
         // A few requests are enough where pods answer any number.
-        let rate = match workload.reaches_limit(workloads) {
-            true => traffic.rate.to_string(),
-            false => "3/s".to_owned(),
+        let rate = if workload.reaches_limit(workloads) {
+            traffic.rate.to_string()
+        } else {
+            "3/s".to_owned()
         };
         clients.push(json!({
             "name": population_of(&workload.name), "through": traffic.through,

@@ -148,9 +148,10 @@ impl SimTraffic {
         for at in new {
             let key = [at.load_balancer.0, at.role.0, at.slot, at.serial];
             let key = key.iter().fold(0, |key, part| key << 16 | u64::from(*part));
-            let purpose = match at.with_etcd {
-                true => "traffic-check-phase-whole",
-                false => "traffic-check-phase",
+            let purpose = if at.with_etcd {
+                "traffic-check-phase-whole"
+            } else {
+                "traffic-check-phase"
             };
             let mut stream = self.seed.stream_of(key, purpose);
             let backends = load_balancers.watched(at);

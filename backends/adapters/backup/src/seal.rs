@@ -41,9 +41,10 @@ impl Recipients {
             read.map_err(|_| BackupError::Recipient(key.clone()))
         };
         let all: Vec<_> = keys.iter().map(parse).collect::<Result<_, _>>()?;
-        match all.is_empty() {
-            true => Err(BackupError::Recipient(String::new())),
-            false => Ok(Self(all)),
+        if all.is_empty() {
+            Err(BackupError::Recipient(String::new()))
+        } else {
+            Ok(Self(all))
         }
     }
 }

@@ -120,12 +120,13 @@ fn dropped(filter: &HostFirewall) -> Option<Vec<String>> {
 fn accept(protocol: Protocol, ports: &str, from: &[impl ToString]) -> String {
     let protocol = protocol.name();
     let blocks: Vec<_> = from.iter().map(ToString::to_string).collect();
-    match blocks.is_empty() {
-        true => format!("{protocol} dport {ports} accept"),
-        false => format!(
+    if blocks.is_empty() {
+        format!("{protocol} dport {ports} accept")
+    } else {
+        format!(
             "ip saddr {{ {} }} {protocol} dport {ports} accept",
             blocks.join(", ")
-        ),
+        )
     }
 }
 

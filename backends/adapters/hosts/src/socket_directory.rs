@@ -23,9 +23,10 @@ fn create_in(preferred: &Path, prefix: &str) -> io::Result<TempDir> {
         .prefix(prefix)
         .permissions(Permissions::from_mode(0o700));
     let directory = builder.tempdir_in(preferred)?;
-    match directory.path().join(LONGEST_NAME).as_os_str().len() <= LONGEST_PATH {
-        true => Ok(directory),
-        false => builder.tempdir_in("/tmp"),
+    if directory.path().join(LONGEST_NAME).as_os_str().len() <= LONGEST_PATH {
+        Ok(directory)
+    } else {
+        builder.tempdir_in("/tmp")
     }
 }
 

@@ -56,9 +56,10 @@ impl StandbySetup {
 
     /// The beginning of the identity of a standby that needs no update.
     pub(crate) fn expected(&self) -> String {
-        match self.is_compared {
-            true => self.identity.clone(),
-            false => String::new(),
+        if self.is_compared {
+            self.identity.clone()
+        } else {
+            String::new()
         }
     }
 }

@@ -140,9 +140,10 @@ impl VendorApi for DigitalOceanApi {
         let texts = ["description", "name"].into_iter();
         let mut texts = texts.filter_map(|field| labels::decode_word(body[field].as_str()?));
         let label_map = own.next().or_else(|| texts.next()).unwrap_or_default();
-        match body["id"].is_null() {
-            true => network_labels(label_map),
-            false => label_map,
+        if body["id"].is_null() {
+            network_labels(label_map)
+        } else {
+            label_map
         }
     }
 

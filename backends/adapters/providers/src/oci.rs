@@ -105,9 +105,10 @@ impl VendorApi for OciApi {
     ) -> Result<(Self, ApiClient), PreflightProblem> {
         let account = OciAccount::new(instance, endpoint, timeouts)?;
         let mut memory = OciMemory::default();
-        match instance.regions.is_empty() {
-            true => memory.regions.extend(account.region.clone()),
-            false => memory.regions.clone_from(&instance.regions),
+        if instance.regions.is_empty() {
+            memory.regions.extend(account.region.clone())
+        } else {
+            memory.regions.clone_from(&instance.regions)
         }
         let (identity, memory) = (account.open("identity", None)?, Mutex::new(memory));
         Ok((Self { account, memory }, identity.api))

@@ -185,9 +185,10 @@ impl VendorApi for OpenStackApi {
             compute, network, ..
         } = services(cloud).await?;
         let ApiChange { method, path, body } = change;
-        let api = match path.starts_with("/servers/") {
-            true => compute,
-            false => network,
+        let api = if path.starts_with("/servers/") {
+            compute
+        } else {
+            network
         };
         let body = Some(body).filter(|body| !body.is_null());
         api.change(method.clone(), path, body).await
@@ -377,9 +378,10 @@ impl VendorApi for OpenStackApi {
         if groups.iter().any(|group| group.name == name) == member {
             return Ok(None);
         }
-        let action = match member {
-            true => "addSecurityGroup",
-            false => "removeSecurityGroup",
+        let action = if member {
+            "addSecurityGroup"
+        } else {
+            "removeSecurityGroup"
         };
         Ok(Some(ApiChange {
             method: Method::POST,

@@ -92,9 +92,10 @@ impl VendorApi for VerdaApi {
         of: &ApiCollection,
         _: &[(String, String)],
     ) -> Result<Vec<Value>, ApiError> {
-        match *of == Self::MACHINES {
-            true => instances::list(cloud).await,
-            false => api::list(cloud.api(), of.path, &[]).await,
+        if *of == Self::MACHINES {
+            instances::list(cloud).await
+        } else {
+            api::list(cloud.api(), of.path, &[]).await
         }
     }
 

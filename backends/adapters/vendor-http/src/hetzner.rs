@@ -23,9 +23,12 @@ pub const DIALECT: ApiDialect = ApiDialect {
          and set it in the provider's `credentials` or, without that field, in HCLOUD_TOKEN",
     answers: ResponseFormat::Json,
     refusal,
-    meaning: |refusal| match refusal.message.contains("location disabled") {
-        true => Some(RefusalMeaning::Fix(ErrorClass::Capacity, CLOSED_FIX)),
-        false => meaning(&refusal.code),
+    meaning: |refusal| {
+        if refusal.message.contains("location disabled") {
+            Some(RefusalMeaning::Fix(ErrorClass::Capacity, CLOSED_FIX))
+        } else {
+            meaning(&refusal.code)
+        }
     },
     next_page,
     reset: RateLimitReset::BucketFull,

@@ -265,10 +265,14 @@ impl Driver {
             return Situation::default();
         }
         // Each change costs the API server a round of lists. Without a loss, a late ping decides nothing.
-        let state = |it| match self.lost.is_empty() {
-            false => agent.state_of(it),
-            true if is_new || silent.contains(&it) => PeerHealth::Unknown,
-            true => PeerHealth::Answers,
+        let state = |it| {
+            if !self.lost.is_empty() {
+                agent.state_of(it)
+            } else if is_new || silent.contains(&it) {
+                PeerHealth::Unknown
+            } else {
+                PeerHealth::Answers
+            }
         };
         let machines = self.peers().chain([self.stored.settings.address]);
         let states = machines.map(|it| (it, state(it).avoided_if(avoided.contains(&it))));

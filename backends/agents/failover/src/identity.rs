@@ -71,9 +71,10 @@ async fn round(set_up: &mut Option<(Instant, bool)>) -> io::Result<()> {
     }
     let admin = api::connect_as_admin(own).await?;
     writes::send(admin.clone(), objects()).await?;
-    match is_witness {
-        true => writes::send(admin.clone(), vec![webhook::registration(&ca)]).await?,
-        false => webhook::unregister(&admin).await?,
+    if is_witness {
+        writes::send(admin.clone(), vec![webhook::registration(&ca)]).await?
+    } else {
+        webhook::unregister(&admin).await?
     }
     let token = new_token(&admin).await?;
     ServiceAccountToken { token, ca }.store()?;
@@ -86,9 +87,10 @@ async fn round(set_up: &mut Option<(Instant, bool)>) -> io::Result<()> {
 
 /// Whether the API server says that the token, the role or the webhook is gone. Its silence says nothing.
 async fn is_refused(agent: &Client, is_witness: bool) -> bool {
-    let path = match is_witness {
-        true => webhook::path(),
-        false => "/api/v1/nodes".to_owned(),
+    let path = if is_witness {
+        webhook::path()
+    } else {
+        "/api/v1/nodes".to_owned()
     };
     let response = api::get::<Value>(agent, &format!("{path}?resourceVersion=0&limit=1")).await;
     response.is_err_and(|error| matches!(api::status_code(&error), Some(401 | 403 | 404)))

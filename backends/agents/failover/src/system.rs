@@ -77,9 +77,10 @@ impl Intent {
     }
 
     pub(crate) fn record(self) -> io::Result<()> {
-        match self.exists() {
-            true => Ok(()),
-            false => std::fs::File::create(self.0)?.sync_all(),
+        if self.exists() {
+            Ok(())
+        } else {
+            std::fs::File::create(self.0)?.sync_all()
         }
     }
 

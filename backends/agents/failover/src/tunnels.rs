@@ -21,9 +21,10 @@ pub(crate) async fn keep(mut wanted: watch::Receiver<Relays>) -> Infallible {
     let mut errors = ErrorLog::default();
     loop {
         let relays = wanted.borrow_and_update().clone();
-        let result = match relays.is_empty() {
-            true => undo().await,
-            false => set(&relays).await,
+        let result = if relays.is_empty() {
+            undo().await
+        } else {
+            set(&relays).await
         };
         errors.check("configure the relays", result);
         let _ = tokio::time::timeout(AGAIN, wanted.changed()).await;

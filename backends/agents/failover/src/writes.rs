@@ -160,9 +160,10 @@ impl Writer {
     }
 
     fn answered(&mut self, took: Duration, result: &io::Result<()>) {
-        self.window = match result.is_ok() && took < SLOW {
-            true => LARGEST_WINDOW.min(self.window + 1),
-            false => self.window.div_ceil(2),
+        self.window = if result.is_ok() && took < SLOW {
+            LARGEST_WINDOW.min(self.window + 1)
+        } else {
+            self.window.div_ceil(2)
         };
     }
 }
@@ -227,9 +228,12 @@ mod tests {
     async fn a_lost_write_is_repeated_and_a_slow_one_is_awaited() {
         for (election_ms, write_ms, expected_ms) in [(700, 10, 1_010), (0, 900, 900)] {
             let begun = Instant::now();
-            let takes = move || match begun.elapsed().as_millis() < election_ms {
-                true => 60_000,
-                false => write_ms,
+            let takes = move || {
+                if begun.elapsed().as_millis() < election_ms {
+                    60_000
+                } else {
+                    write_ms
+                }
             };
             let attempt = || write(Arc::default(), takes);
             Writer::default().repeat(attempt).await.unwrap();

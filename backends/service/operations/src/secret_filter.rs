@@ -59,11 +59,12 @@ impl SecretFilter {
             .extend(named_secrets(line).into_iter().map(str::to_owned));
         for (name, value) in std::env::vars_os() {
             let value = value.to_string_lossy();
-            match is_secret_name(&name.to_string_lossy()) {
-                true => filter.known.push(value.into_owned()),
-                false => filter
+            if is_secret_name(&name.to_string_lossy()) {
+                filter.known.push(value.into_owned())
+            } else {
+                filter
                     .known
-                    .extend(named_secrets(&value).into_iter().map(str::to_owned)),
+                    .extend(named_secrets(&value).into_iter().map(str::to_owned))
             }
         }
         filter

@@ -194,9 +194,10 @@ impl ActiveService<'_> {
             tokio::pin!(snapshots, monitor);
             let run = drive(task, &mut self.store, &world.ports, observer, &mut signals);
             tokio::pin!(run);
-            let renew = tokio::time::sleep(match world.manifest == self.manifest {
-                true => TRACE_MAX_AGE,
-                false => RETRY_MANIFEST_AFTER,
+            let renew = tokio::time::sleep(if world.manifest == self.manifest {
+                TRACE_MAX_AGE
+            } else {
+                RETRY_MANIFEST_AFTER
             });
             tokio::pin!(renew);
             let newest = Arc::clone(&self.manifest);

@@ -126,9 +126,10 @@ impl Standby<'_> {
     async fn take_state(&mut self) -> Result<StateStore, ServiceEnd> {
         loop {
             let waits = self.access == Some(StateAccess::Standby) && self.known.is_some();
-            let open = match waits {
-                true => StateStore::open_after_others,
-                false => StateStore::open,
+            let open = if waits {
+                StateStore::open_after_others
+            } else {
+                StateStore::open
             };
             let (name, command) = (self.manifest.metadata.name.clone(), self.command);
             let take = move |place: &Path| {

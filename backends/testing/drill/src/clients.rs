@@ -264,9 +264,10 @@ pub(crate) mod tests {
             number: u64,
             _: &[SocketAddr],
         ) -> Result<(), RequestError> {
-            match self.0.lock().unwrap().insert(number) {
-                true => Err(RequestError::Refused),
-                false => Ok(()),
+            if self.0.lock().unwrap().insert(number) {
+                Err(RequestError::Refused)
+            } else {
+                Ok(())
             }
         }
     }

@@ -109,9 +109,10 @@ impl DrillRecord {
     fn checks(&self, scenario: &Scenario) -> Vec<ExpectationOutcome> {
         let skipped = |one: &SkippedFault| {
             let phase = &scenario.phases[one.phase].name;
-            let verdict = match one.failed {
-                true => Verdict::Invalid,
-                false => Verdict::Skipped,
+            let verdict = if one.failed {
+                Verdict::Invalid
+            } else {
+                Verdict::Skipped
             };
             let name = format!("{} in \"{phase}\" is injected", one.what);
             check(name, verdict, one.reason.clone())
@@ -145,9 +146,10 @@ impl DrillRecord {
                 };
                 let hurts = self.evidence.injected.iter().any(is_meant);
                 let needs_fault = expected.measure == ScenarioMeasure::Recovery;
-                return match needs_fault && !hurts {
-                    true => self.evidence.skipped_in(scenario, phase),
-                    false => None,
+                return if needs_fault && !hurts {
+                    self.evidence.skipped_in(scenario, phase)
+                } else {
+                    None
                 };
             }
             ScenarioMeasure::FailedOutsideElections if self.populations.is_empty() => {

@@ -94,9 +94,10 @@ pub async fn inject<H: FaultInjector>(
     }
     if let Some(error) = error {
         let errors = undo(injector, undo_list, &open).await;
-        return Err(match errors.is_empty() {
-            true => error,
-            false => ActionError::NotUndone(Box::new(error.into_cause()), errors).into(),
+        return Err(if errors.is_empty() {
+            error
+        } else {
+            ActionError::NotUndone(Box::new(error.into_cause()), errors).into()
         });
     }
     Ok(InjectedActions {

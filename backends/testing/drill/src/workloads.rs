@@ -22,9 +22,10 @@ pub(crate) async fn missing_pods(api: &ClusterApi, workload: &Workload) -> Optio
 /// The objects of all namespaces that have the kind and the name which `quorate objects` prints.
 fn path(workload: &Workload) -> String {
     let object = workload.object.as_ref();
-    let kind = match object.map_or(workload.is_stateful(), |it| it.kind == "StatefulSet") {
-        true => "statefulsets",
-        false => "deployments",
+    let kind = if object.map_or(workload.is_stateful(), |it| it.kind == "StatefulSet") {
+        "statefulsets"
+    } else {
+        "deployments"
     };
     let name = object.map_or(&workload.name, |it| &it.name);
     format!("/apis/apps/v1/{kind}?fieldSelector=metadata.name%3D{name}")

@@ -171,9 +171,10 @@ impl FakeAccount {
     ) -> VendorResponse {
         let throttled = interference.throttled;
         let bucket = &self.buckets[0];
-        let reset = match self.reports_next_request {
-            true => now + bucket.wait(now, 1, 1),
-            false => bucket.full_at(),
+        let reset = if self.reports_next_request {
+            now + bucket.wait(now, 1, 1)
+        } else {
+            bucket.full_at()
         };
         let reset = reset.max(now + throttled.unwrap_or_default());
         let left = match throttled {

@@ -158,9 +158,10 @@ impl FakeAws {
             "CreateTags" => self.retag(region, &form, true),
             "DeleteTags" => self.retag(region, &form, false),
             rules => {
-                let field = match rules.ends_with("Egress") {
-                    true => "ipPermissionsEgress",
-                    false => "ipPermissions",
+                let field = if rules.ends_with("Egress") {
+                    "ipPermissionsEgress"
+                } else {
+                    "ipPermissions"
                 };
                 self.change_rules(region, &form, field, rules.starts_with("Authorize"))
             }
@@ -285,11 +286,16 @@ impl VendorModel for FakeAws {
             faults,
         };
         let as_json = request.headers.contains_key(TARGET);
-        let outcome = admitted.map_err(refusal).and_then(|()| match as_json {
-            true if action == "GetServiceQuota" => self.service_quota(&request.body),
-            true if action == "GetAccountPlanState" => Ok(self.plan_state()),
-            true => parameter(region, &request.body),
-            false => self.route(&mut context, region, action),
+        let outcome = admitted.map_err(refusal).and_then(|()| {
+            if !as_json {
+                self.route(&mut context, region, action)
+            } else if action == "GetServiceQuota" {
+                self.service_quota(&request.body)
+            } else if action == "GetAccountPlanState" {
+                Ok(self.plan_state())
+            } else {
+                parameter(region, &request.body)
+            }
         });
         match outcome {
             Ok(body) if as_json => VendorResponse::new(200, body),

@@ -58,9 +58,10 @@ pub(crate) struct CuttableStream {
 
 impl CuttableStream {
     fn check_open(&self) -> io::Result<()> {
-        match self.cut.load(Ordering::Acquire) {
-            true => Err(io::ErrorKind::ConnectionReset.into()),
-            false => Ok(()),
+        if self.cut.load(Ordering::Acquire) {
+            Err(io::ErrorKind::ConnectionReset.into())
+        } else {
+            Ok(())
         }
     }
 }

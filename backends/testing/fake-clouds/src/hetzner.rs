@@ -92,14 +92,13 @@ impl VendorModel for FakeHetzner {
         interference: &RequestFaults,
     ) -> VendorResponse {
         self.pass(now);
-        let admitted = match route::known(&request.path) {
-            false => Err(HetznerRefusal::new(404, "not_found", "404 page not found")),
-            true => {
-                let admitted = self
-                    .account
-                    .admit(now, request, request.bearer(), interference);
-                admitted.map_err(refusal)
-            }
+        let admitted = if route::known(&request.path) {
+            let admitted = self
+                .account
+                .admit(now, request, request.bearer(), interference);
+            admitted.map_err(refusal)
+        } else {
+            Err(HetznerRefusal::new(404, "not_found", "404 page not found"))
         };
         let mut context = VendorContext {
             now,

@@ -232,9 +232,10 @@ impl FakeOci {
 
 impl JsonVendor for FakeOci {
     fn token(&self, account: &FakeAccount, now: Time, request: &VendorRequest) -> Option<String> {
-        match request.path == catalog::PRICES {
-            true => Some(account.token.as_deref().unwrap_or("anonymous").to_owned()),
-            false => signature::token(account, now, request),
+        if request.path == catalog::PRICES {
+            Some(account.token.as_deref().unwrap_or("anonymous").to_owned())
+        } else {
+            signature::token(account, now, request)
         }
     }
 

@@ -88,9 +88,10 @@ pub fn fill(api: &FakeApi, nodes: usize) {
     };
     let page = |number: usize| {
         let end = pods.min((number + 1) * size);
-        let next = match end < pods {
-            true => (number + 1).to_string(),
-            false => String::new(),
+        let next = if end < pods {
+            (number + 1).to_string()
+        } else {
+            String::new()
         };
         let items = Vec::from_iter((number * size..end).map(pod)).join(",");
         let mut gzip = GzEncoder::new(Vec::new(), Compression::fast());

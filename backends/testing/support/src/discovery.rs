@@ -94,12 +94,11 @@ impl Discovery {
 }
 
 fn read(path: &Path) -> Value {
-    let bytes = match path.extension().is_some_and(|it| it == "gz") {
-        true => {
-            let output = Command::new("gzip").arg("-dc").arg(path).output();
-            output.expect("gzip is installed").stdout
-        }
-        false => std::fs::read(path).unwrap_or_default(),
+    let bytes = if path.extension().is_some_and(|it| it == "gz") {
+        let output = Command::new("gzip").arg("-dc").arg(path).output();
+        output.expect("gzip is installed").stdout
+    } else {
+        std::fs::read(path).unwrap_or_default()
     };
     let document = serde_json::from_slice(&bytes);
     document.unwrap_or_else(|error| panic!("{}: {error}", path.display()))

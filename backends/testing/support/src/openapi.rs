@@ -76,9 +76,10 @@ pub fn plain(schema: &Value, document: &Value) -> Value {
         };
         out.insert(name.clone(), value);
     }
-    match schema["nullable"] == true {
-        true => json!({"anyOf": [Value::Object(out), {"type": "null"}]}),
-        false => Value::Object(out),
+    if schema["nullable"] == true {
+        json!({"anyOf": [Value::Object(out), {"type": "null"}]})
+    } else {
+        Value::Object(out)
     }
 }
 

@@ -78,9 +78,10 @@ impl WireResolvers {
             let Ok(Some((addresses, ttl))) = asked.await else {
                 continue;
             };
-            let kept = match known.extends {
-                true => ttl.max(self.settings.extended_ttl),
-                false => ttl,
+            let kept = if known.extends {
+                ttl.max(self.settings.extended_ttl)
+            } else {
+                ttl
             };
             self.with(which, |cache| {
                 cache.addresses.clone_from(&addresses);

@@ -67,9 +67,10 @@ pub(super) fn text(
     lines.extend(changes.map(|(change, names)| list(change, names)));
     lines.extend(verdict.risks.iter().map(|(risk, names)| list(risk, names)));
     if let Some(first) = unknown.first() {
-        lines.push(match args.full {
-            true => list("Unknown", &unknown),
-            false => format!("Unknown (1 of {}): {}.", unknown.len(), plain(first)),
+        lines.push(if args.full {
+            list("Unknown", &unknown)
+        } else {
+            format!("Unknown (1 of {}): {}.", unknown.len(), plain(first))
         });
     }
     lines.extend(limits(cluster, manifest, portable, args.full));
@@ -86,11 +87,12 @@ pub(super) fn text(
 }
 
 fn titled(title: &str, names: &BTreeSet<String>, full: bool) -> String {
-    match full {
-        true => names
+    if full {
+        names
             .iter()
-            .fold(format!("{title}:"), |text, it| text + "\n  " + &plain(it)),
-        false => format!("{title}: {}.", plain(&list_names(names))),
+            .fold(format!("{title}:"), |text, it| text + "\n  " + &plain(it))
+    } else {
+        format!("{title}: {}.", plain(&list_names(names)))
     }
 }
 

@@ -41,9 +41,10 @@ impl<'a> Bundle<'a> {
         }
         files.sort();
         for path in files {
-            let input = match path.is_file() {
-                true => File::open(&path),
-                false => Err(io::Error::other("it is not a regular file")),
+            let input = if path.is_file() {
+                File::open(&path)
+            } else {
+                Err(io::Error::other("it is not a regular file"))
             };
             self.read_member(path.strip_prefix(root).unwrap_or(&path), input);
         }

@@ -152,9 +152,10 @@ fn next_commands(wanted: &ApplyRequest<'_>, state: &Path) -> String {
         lines.push(("delete everything:", given.command("destroy")));
     } else {
         // A manifest from a pipe cannot be read again, but the state has it.
-        let dir = match BucketUrl::is_meant(state) {
-            true => state,
-            false => state.parent().unwrap_or(state),
+        let dir = if BucketUrl::is_meant(state) {
+            state
+        } else {
+            state.parent().unwrap_or(state)
         };
         let dir = shell_word(&dir.to_string_lossy());
         lines.push((

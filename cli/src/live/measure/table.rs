@@ -26,9 +26,10 @@ pub(super) fn table(rows: &[Distance], found: &mut RttReplies) -> String {
         });
     let titles = ["between", "median", "p99", "worst", "expected", "samples"];
     let table = PageTable::of_words(titles, lines).with_numbers(&[1, 2, 3, 4, 5]);
-    let mut text = match table.rows.is_empty() {
-        true => String::new(),
-        false => quorate_pages::terminal::table(&table, terminal::list_width()),
+    let mut text = if table.rows.is_empty() {
+        String::new()
+    } else {
+        quorate_pages::terminal::table(&table, terminal::list_width())
     };
     for (from, to, came) in &found.lost {
         text.push_str(&format!(

@@ -40,9 +40,10 @@ pub(crate) fn run(wanted: &ClusterArgs, as_json: bool) -> Exit {
         let all: Vec<_> = common.problems.iter().chain(each).cloned().collect();
         STDERR.problems(&all);
     }
-    match common.problems.is_empty() && found.values().all(|it| it.problems.is_empty()) {
-        true => Exit::Fine,
-        false => Exit::Failed,
+    if common.problems.is_empty() && found.values().all(|it| it.problems.is_empty()) {
+        Exit::Fine
+    } else {
+        Exit::Failed
     }
 }
 

@@ -47,9 +47,10 @@ pub(crate) fn run(args: &ProvidersTestArgs, as_json: bool) -> Exit {
         "The result was written to {}, without credentials, for use in a bug report.\n",
         plain(&file.to_string())
     ));
-    match result.has_passed() {
-        true => Exit::Fine,
-        false => Exit::Failed,
+    if result.has_passed() {
+        Exit::Fine
+    } else {
+        Exit::Failed
     }
 }
 

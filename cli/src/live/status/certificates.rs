@@ -88,9 +88,10 @@ pub(super) fn ca_text(seen: &Observation) -> String {
     };
     let end = calendar::minute(expires_s.saturating_mul(1_000));
     let mut stages = reports.map(|report| report.stage);
-    let also = match stages.any(|stage| stage != CaRotationStage::Alone) {
-        true => ", and are being rotated",
-        false => "",
+    let also = if stages.any(|stage| stage != CaRotationStage::Alone) {
+        ", and are being rotated"
+    } else {
+        ""
     };
     format!("The certificate authorities expire on {end}{also}.\n\n")
 }

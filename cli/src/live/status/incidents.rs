@@ -104,9 +104,10 @@ pub(super) fn note(notes: &mut Notes, status: &Status) {
         let is_new = responds
             && matches!(incident.cause, Cause::Unreachable | Cause::Relayed)
             && !had_handshake(status, incident);
-        let fix = match is_new {
-            true => format!("allow UDP port {} between all machines", spec.mesh.port),
-            false => fix,
+        let fix = if is_new {
+            format!("allow UDP port {} between all machines", spec.mesh.port)
+        } else {
+            fix
         };
         if !notes.fixes.contains(&fix) {
             notes.fixes.push(fix);

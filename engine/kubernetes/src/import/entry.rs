@@ -17,31 +17,34 @@ pub(super) fn add_to(
         return;
     };
     // Entries used to be the only description of a Cluster of CloudNativePG, so they may repeat it.
-    let repeated = match source.is_postgres() {
-        true => Vec::new(),
-        false => repeated_fields(entry, at, &read, source),
+    let repeated = if source.is_postgres() {
+        Vec::new()
+    } else {
+        repeated_fields(entry, at, &read, source)
     };
     let merged = merged(entry, read, source.is_postgres());
-    match repeated.is_empty() {
-        true => found.extend(contradictions::findings(entry, at, &merged)),
-        false => found.extend(repeated),
+    if repeated.is_empty() {
+        found.extend(contradictions::findings(entry, at, &merged))
+    } else {
+        found.extend(repeated)
     }
     *entry = merged;
 }
 
 /// `knows_replication`: the object shows how it replicates, and `read` has all of the entry that agrees with that.
 fn merged(entry: &Workload, read: Workload, knows_replication: bool) -> Workload {
-    let (replication, operator, least) = match knows_replication {
-        true => (
+    let (replication, operator, least) = if knows_replication {
+        (
             read.data.and_then(|it| it.replication),
             read.operator.clone(),
             read.needed_pods(&[]),
-        ),
-        false => (
+        )
+    } else {
+        (
             entry.data.and_then(|it| it.replication),
             entry.operator.clone(),
             0,
-        ),
+        )
     };
     let min_available = entry.min_available.filter(|it| least <= 1 || *it >= least);
     Workload {

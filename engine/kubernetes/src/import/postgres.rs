@@ -117,11 +117,12 @@ fn usual_failover(
     let is_fast = has_label && manifest.spec.failover.is_some_and(|it| it.endpoints);
     let annotated =
         Declared::of(&controller.annotations).or(&Declared::of(&controller.pod.annotations));
-    let promotion = match is_fast {
-        true => annotated.failover.unwrap_or(FAST_PROMOTION),
-        false => traits(source.kind, controller)
+    let promotion = if is_fast {
+        annotated.failover.unwrap_or(FAST_PROMOTION)
+    } else {
+        traits(source.kind, controller)
             .failover
-            .unwrap_or(Span::ZERO),
+            .unwrap_or(Span::ZERO)
     };
     let timers = manifest.spec.kubernetes.as_ref().map(Timers::of);
     match (has_operator, is_fast) {

@@ -47,17 +47,19 @@ fn called_services<'a>(objects: &'a Objects, source: &ImportSource<'_>) -> Vec<&
 
 /// The traffic policy `Local` takes precedence over a traffic distribution.
 fn with_policy(service: &Service, is_local: bool) -> Option<ServiceRouting> {
-    match is_local && !service.is_headless {
-        true => Some(ServiceRouting::Local),
-        false => service.distribution,
+    if is_local && !service.is_headless {
+        Some(ServiceRouting::Local)
+    } else {
+        service.distribution
     }
 }
 
 /// If several Services differ, no traffic is assumed to stay local.
 fn common(mut all: impl Iterator<Item = Option<ServiceRouting>>) -> Option<ServiceRouting> {
     let first = all.next()?;
-    match all.all(|other| other == first) {
-        true => first,
-        false => Some(ServiceRouting::AnyPod),
+    if all.all(|other| other == first) {
+        first
+    } else {
+        Some(ServiceRouting::AnyPod)
     }
 }

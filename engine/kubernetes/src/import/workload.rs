@@ -148,9 +148,10 @@ fn widest_spread(manifest: &Manifest, pod: &PodTemplate) -> Option<Spread> {
     Some(Spread {
         across,
         max_skew,
-        when_unsatisfiable: match is_strict {
-            true => WhenUnsatisfiable::DoNotSchedule,
-            false => WhenUnsatisfiable::ScheduleAnyway,
+        when_unsatisfiable: if is_strict {
+            WhenUnsatisfiable::DoNotSchedule
+        } else {
+            WhenUnsatisfiable::ScheduleAnyway
         },
     })
 }

@@ -169,9 +169,10 @@ impl Objects {
             Some(earlier) => earlier != hasher.finish() && kind != Kind::Node,
             None => return,
         };
-        let (subject, example) = match differs {
-            true => (format!("{} {shown}", raw.kind), ""),
-            false => (format!("the same {}", raw.kind), shown.as_str()),
+        let (subject, example) = if differs {
+            (format!("{} {shown}", raw.kind), "")
+        } else {
+            (format!("the same {}", raw.kind), shown.as_str())
         };
         self.note(Unknown {
             line: raw.line,

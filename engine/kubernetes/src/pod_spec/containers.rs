@@ -137,13 +137,13 @@ impl RawPodSpec {
     }
 
     pub(super) fn take_resources(&mut self) -> PodResources {
-        let init = self
-            .init_containers
-            .iter_mut()
-            .map(|it| match it.is_sidecar() {
-                true => (ContainerLifetime::Pod, it.take_resources()),
-                false => (ContainerLifetime::Init, it.take_resources()),
-            });
+        let init = self.init_containers.iter_mut().map(|it| {
+            if it.is_sidecar() {
+                (ContainerLifetime::Pod, it.take_resources())
+            } else {
+                (ContainerLifetime::Init, it.take_resources())
+            }
+        });
         let main = self
             .containers
             .iter_mut()

@@ -61,9 +61,10 @@ impl JsonText<'_, '_> {
             more = self.goes_on(b'}')?;
         }
         fields.push(b'}');
-        match is_list {
-            true => sink(Piece::ListEnd(&fields)),
-            false => sink(Piece::Document(line, &fields)),
+        if is_list {
+            sink(Piece::ListEnd(&fields))
+        } else {
+            sink(Piece::Document(line, &fields))
         }
     }
 

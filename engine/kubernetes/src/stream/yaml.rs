@@ -211,17 +211,19 @@ impl<'a> YamlEvents<'_, 'a> {
 
     /// A mistake at the very end of the input is due to that end.
     fn unless_cut_off(&self, error: ReadError) -> ReadError {
-        match self.has_ended.get() {
-            true => ReadError::CutOff { line: self.line },
-            false => error,
+        if self.has_ended.get() {
+            ReadError::CutOff { line: self.line }
+        } else {
+            error
         }
     }
 
     fn grow(&mut self, bytes: usize) -> Result<(), ReadError> {
         self.size += bytes;
-        match self.size > OBJECT_BYTES {
-            true => Err(too_large(self.line)),
-            false => Ok(()),
+        if self.size > OBJECT_BYTES {
+            Err(too_large(self.line))
+        } else {
+            Ok(())
         }
     }
 }
@@ -245,9 +247,10 @@ fn insert(fields: &mut Map<String, Value>, key: String, value: Value) {
 }
 
 fn scalar(text: &str, is_text: bool) -> Value {
-    let style = match is_text {
-        true => YamlStyle::Quoted,
-        false => YamlStyle::Plain,
+    let style = if is_text {
+        YamlStyle::Quoted
+    } else {
+        YamlStyle::Plain
     };
     // Kubernetes reads YAML 1.1, in which a file mode such as `0644` is octal.
     if !is_text

@@ -151,12 +151,13 @@ impl Cluster {
 
     /// The additional disks that machines get.
     fn added_disks(&self, pool: &NodePool) -> Vec<u64> {
-        match self
+        if self
             .provider_kind(pool)
             .is_some_and(ProviderKind::adds_disks)
         {
-            true => pool.disks.iter().map(|disk| disk.size.0).collect(),
-            false => Vec::new(),
+            pool.disks.iter().map(|disk| disk.size.0).collect()
+        } else {
+            Vec::new()
         }
     }
 

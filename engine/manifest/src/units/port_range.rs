@@ -46,9 +46,10 @@ impl FromStr for PortRange {
 impl fmt::Display for PortRange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { first, last } = self;
-        match first == last {
-            true => write!(f, "{first}"),
-            false => write!(f, "{first}-{last}"),
+        if first == last {
+            write!(f, "{first}")
+        } else {
+            write!(f, "{first}-{last}")
         }
     }
 }
@@ -56,9 +57,10 @@ impl fmt::Display for PortRange {
 /// A single port stays a number.
 impl Serialize for PortRange {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        match self.first == self.last {
-            true => serializer.serialize_u16(self.first),
-            false => serializer.collect_str(self),
+        if self.first == self.last {
+            serializer.serialize_u16(self.first)
+        } else {
+            serializer.collect_str(self)
         }
     }
 }

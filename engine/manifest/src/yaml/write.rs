@@ -122,10 +122,11 @@ pub fn scalar_text(text: &str) -> String {
         && !text.ends_with(' ')
         && text.chars().all(plain)
         && matches!(YamlScalar::of(text, YamlStyle::Plain), YamlScalar::Text(_));
-    match is_plain {
-        true => text.to_owned(),
+    if is_plain {
+        text.to_owned()
+    } else {
         // The texts of JSON are texts of YAML.
-        false => serde_json::Value::from(text).to_string(),
+        serde_json::Value::from(text).to_string()
     }
 }
 

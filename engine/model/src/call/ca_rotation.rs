@@ -46,9 +46,10 @@ impl CaReport {
         (wanted_after_s, now_s): (Option<u64>, u64),
     ) -> Self {
         let is_old = |after: u64| issued_s + BACKDATED_S < after && after <= now_s;
-        let age = match wanted_after_s.is_some_and(is_old) {
-            true => all.age.max(CertificateAge::Due),
-            false => all.age,
+        let age = if wanted_after_s.is_some_and(is_old) {
+            all.age.max(CertificateAge::Due)
+        } else {
+            all.age
         };
         Self {
             issued_s,

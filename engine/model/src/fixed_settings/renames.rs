@@ -66,11 +66,10 @@ pub(super) fn renamed_pools(observed: &Observation, wanted: &Manifest) -> Vec<Fi
 
 fn renamed_pool((previous, pool): (&str, &NodePool)) -> FixedSetting {
     let name = &pool.name;
-    let otherwise = match pool.hosts.is_empty() {
-        true => {
-            format!("to replace them, keep the pool {previous} with `count: 0` until they are gone")
-        }
-        false => "to reset them, first apply the manifest without them".to_owned(),
+    let otherwise = if pool.hosts.is_empty() {
+        format!("to replace them, keep the pool {previous} with `count: 0` until they are gone")
+    } else {
+        "to reset them, first apply the manifest without them".to_owned()
     };
     FixedSetting {
         field: "the name of a pool",

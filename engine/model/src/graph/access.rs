@@ -42,9 +42,10 @@ pub(super) fn machine_access(topology: &Topology, node: &Node) -> MachineAccess 
     let mut ports = load_balancer_ports(manifest, pool);
     ports.extend(api_server_port(manifest, pool));
     // What else stands on the user's own servers stays open, unless the manifest has a firewall.
-    let filter = match pool.hosts.is_empty() || manifest.spec.firewall.is_some() {
-        true => HostFirewall::Closed,
-        false => HostFirewall::Only(cluster_ports(manifest, pool)),
+    let filter = if pool.hosts.is_empty() || manifest.spec.firewall.is_some() {
+        HostFirewall::Closed
+    } else {
+        HostFirewall::Only(cluster_ports(manifest, pool))
     };
     MachineAccess {
         ssh: ssh_sources(pool, firewall.ssh),
@@ -163,13 +164,14 @@ fn load_balancer_ports(manifest: &Manifest, pool: &NodePool) -> Vec<OpenPort> {
 /// The port of the API server on a pool's machines, unless clients reach it through a load balancer.
 fn api_server_port(manifest: &Manifest, pool: &NodePool) -> Vec<OpenPort> {
     let serves = manifest.spec.kubernetes.is_some() && pool.roles.contains(&Role::ControlPlane);
-    match serves && !has_api_balancer(manifest) {
-        true => vec![OpenPort {
+    if serves && !has_api_balancer(manifest) {
+        vec![OpenPort {
             port: API_PORT,
             protocol: Protocol::Tcp,
             from: firewall(manifest).api,
-        }],
-        false => Vec::new(),
+        }]
+    } else {
+        Vec::new()
     }
 }
 

@@ -10,9 +10,10 @@ use quorate_manifest::manifest::Role;
 pub(super) fn machine(topology: &Topology, node: &Node) -> ResourceSpec {
     let pool = &topology.manifest.spec.node_pools[node.pool];
     let kind = node.provider_kind;
-    let disks = match kind.adds_disks() {
-        true => pool.disks.as_slice(),
-        false => &[],
+    let disks = if kind.adds_disks() {
+        pool.disks.as_slice()
+    } else {
+        &[]
     };
     ResourceSpec::Machine {
         region: node.region.clone(),

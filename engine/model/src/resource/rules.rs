@@ -132,9 +132,10 @@ impl OpenPort {
     /// The address blocks to which it is open.
     #[must_use]
     pub fn blocks(&self) -> BTreeSet<String> {
-        match self.from.is_empty() {
-            true => ANYWHERE.map(str::to_owned).into(),
-            false => self.from.iter().map(ToString::to_string).collect(),
+        if self.from.is_empty() {
+            ANYWHERE.map(str::to_owned).into()
+        } else {
+            self.from.iter().map(ToString::to_string).collect()
         }
     }
 }

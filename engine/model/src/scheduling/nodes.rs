@@ -73,9 +73,10 @@ pub fn pool_node(manifest: &Manifest, pool: &NodePool, site: &NodeSite<'_>) -> N
     let disk = ephemeral_storage(manifest, pool);
     node.allocatable = node.allocatable.with(ResourceList::EPHEMERAL_STORAGE, disk);
     node.allocatable.0.extend(pool.extended_resources.clone());
-    let architecture = match machine.is_some_and(|(kind, name)| is_arm(kind, name)) {
-        true => "arm64",
-        false => "amd64",
+    let architecture = if machine.is_some_and(|(kind, name)| is_arm(kind, name)) {
+        "arm64"
+    } else {
+        "amd64"
     };
     let known = node.labels.entry(label::ARCH.to_owned());
     known.or_insert_with(|| architecture.to_owned());

@@ -103,9 +103,10 @@ fn constraint(manifest: &Manifest, spread: Spread, selector: &LabelSelector) -> 
             WhenUnsatisfiable::ScheduleAnyway => placement::WhenUnsatisfiable::ScheduleAnyway,
         },
         selector: Some(selector.clone()),
-        node_taints_policy: match has_minor(manifest, TAINTS_POLICY) {
-            true => InclusionPolicy::Honor,
-            false => InclusionPolicy::Ignore,
+        node_taints_policy: if has_minor(manifest, TAINTS_POLICY) {
+            InclusionPolicy::Honor
+        } else {
+            InclusionPolicy::Ignore
         },
         ..SpreadConstraint::default()
     }

@@ -116,9 +116,10 @@ impl Cluster {
             used[resource] = size.divide(requested.min(all).saturating_mul(1 << PLACES)) as i64;
             known += 1;
         }
-        let deviation = match known == 2 && pod.main_requests != [0, 0] {
-            true => (used[CPU] - used[MEMORY]).abs() / 2,
-            false => 0,
+        let deviation = if known == 2 && pod.main_requests != [0, 0] {
+            (used[CPU] - used[MEMORY]).abs() / 2
+        } else {
+            0
         };
         let free = if known == 2 { free / 2 } else { free };
         free + ((BEST * ((1 << PLACES) - deviation)) >> PLACES)

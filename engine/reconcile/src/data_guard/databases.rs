@@ -128,13 +128,14 @@ impl<'a> DataGuard<'a> {
                     Some(why) => format!("{} ({why})", database.name),
                     None => database.name.clone(),
                 };
-                match may_interrupt {
-                    true => accepted.interrupted.extend([database.name.clone()]),
-                    false => refusals.push(DataRefusal::Unwritable {
+                if may_interrupt {
+                    accepted.interrupted.extend([database.name.clone()])
+                } else {
+                    refusals.push(DataRefusal::Unwritable {
                         volumes: [described].into(),
                         left,
                         needed: database.needed,
-                    }),
+                    })
                 }
             }
             let is_allowed = match disruption {
@@ -168,9 +169,10 @@ impl<'a> DataGuard<'a> {
             Disruption::Retire => database.allow_retirement(machine, works),
             Disruption::Evacuate | Disruption::Destroy => {
                 // What is given up may still be of use, until its successor has all data.
-                match own().any(|it| it.state == ReplicaState::Retired) {
-                    true => database.has_current(0, |_| true, works),
-                    false => Ok(()),
+                if own().any(|it| it.state == ReplicaState::Retired) {
+                    database.has_current(0, |_| true, works)
+                } else {
+                    Ok(())
                 }
             }
             Disruption::Interrupt | Disruption::SwitchOver => {
@@ -185,9 +187,10 @@ impl<'a> DataGuard<'a> {
                 let living = own().filter(|it| it.state != ReplicaState::Retired);
                 database.has_current(living.count() as u32, |it| it.machine != *machine, works)?;
                 let has_primary = own().any(|it| it.state == ReplicaState::Primary);
-                match has_primary && disruption == Disruption::Interrupt {
-                    true => Err(DatabaseRefusal::Primary),
-                    false => Ok(()),
+                if has_primary && disruption == Disruption::Interrupt {
+                    Err(DatabaseRefusal::Primary)
+                } else {
+                    Ok(())
                 }
             }
         }

@@ -179,9 +179,10 @@ impl Engine {
             return (self.other_address(observed)).or_else(|| self.unknown_machine(observed));
         };
         let (machine, own) = (machine.clone(), self.journal.runs);
-        Some(match run > own {
-            true => StateMismatch::OldState { machine, run, own },
-            false => StateMismatch::OtherCopy { machine, run },
+        Some(if run > own {
+            StateMismatch::OldState { machine, run, own }
+        } else {
+            StateMismatch::OtherCopy { machine, run }
         })
     }
 

@@ -112,12 +112,13 @@ impl Engine {
 
     fn confirmation(&self, removals: &Removals) -> Option<(WaitReason, String)> {
         let (what, code) = (removals.unconfirmed()?, removals.code);
-        let why = match self.is_service() {
-            true => format!(
+        let why = if self.is_service() {
+            format!(
                 "{what}: nothing is changed or repaired until you {}",
                 removals.fix_in_manifest()
-            ),
-            false => format!("{what}: confirm it in a terminal, or with `--confirm {code:016x}`"),
+            )
+        } else {
+            format!("{what}: confirm it in a terminal, or with `--confirm {code:016x}`")
         };
         Some((WaitReason::Confirmation, why))
     }

@@ -29,9 +29,10 @@ impl Executor {
         let addons = steps.filter(|(_, planned)| planned.resource.addon_name().is_some());
         let begun = addons.filter_map(|(state, _)| state.begun).min();
         let waited = context.now.since(begun.unwrap_or(context.now));
-        let limit = match self.yields_to_repairs {
-            true => WAIT_OF_SERVICE,
-            false => WAIT_OF_COMMAND,
+        let limit = if self.yields_to_repairs {
+            WAIT_OF_SERVICE
+        } else {
+            WAIT_OF_COMMAND
         };
         self.note_wait(step, error.clone(), context);
         if waited < limit {

@@ -104,9 +104,10 @@ impl Executor {
         }
         let begun = self.steps[step as usize].begun.unwrap_or(context.now);
         let mut before = planned.after.iter();
-        let may_be_off = match before.any(|before| self.planned(*before).verb == Verb::Start) {
-            true => OFF_AFTER_START,
-            false => OFF_BEFORE_FIRST_START,
+        let may_be_off = if before.any(|before| self.planned(*before).verb == Verb::Start) {
+            OFF_AFTER_START
+        } else {
+            OFF_BEFORE_FIRST_START
         };
         match wait_progress(planned, &reply, context.now.since(begun) >= may_be_off) {
             WaitProgress::Reached => {
@@ -268,13 +269,16 @@ fn wait_progress(step: &Step, reply: &Reply, should_run: bool) -> WaitProgress {
         (None, _) | (Some(WaitCondition::Absent | WaitCondition::Off), Reply::Absent) => {
             WaitProgress::Reached
         }
-        (Some(WaitCondition::Off), Reply::Exists(machine)) => match machine.powered_off {
-            true => WaitProgress::Reached,
-            false => WaitProgress::Failed(ApiError::new(
-                ErrorClass::Refused,
-                "the machine is no longer powered off",
-            )),
-        },
+        (Some(WaitCondition::Off), Reply::Exists(machine)) => {
+            if machine.powered_off {
+                WaitProgress::Reached
+            } else {
+                WaitProgress::Failed(ApiError::new(
+                    ErrorClass::Refused,
+                    "the machine is no longer powered off",
+                ))
+            }
+        }
         (Some(WaitCondition::Absent), Reply::Exists(_))
         | (Some(WaitCondition::Running), Reply::Absent) => WaitProgress::Pending,
         (Some(WaitCondition::Running), Reply::Exists(resource)) => {

@@ -24,9 +24,10 @@ impl Protection {
         let mut pools = self.pools.clone();
         pools.retain(|name, protected| {
             // An exception ends with its field, because that only protects more.
-            match named.iter().any(|pool| pool.name == *name) {
-                true => *protected,
-                false => has_machines(name),
+            if named.iter().any(|pool| pool.name == *name) {
+                *protected
+            } else {
+                has_machines(name)
             }
         });
         let said = named.iter();

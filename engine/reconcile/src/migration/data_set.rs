@@ -66,9 +66,10 @@ impl<'a> DataSetCommands<'a> {
         command: DataCommand,
         side: ClusterSide,
     ) -> MigrationResult<String> {
-        let limit = match command.only_reads() {
-            true => self.settings.catch_up_timeout.0.max(LEAST_READ_LIMIT),
-            false => self.settings.command_timeout.0,
+        let limit = if command.only_reads() {
+            self.settings.catch_up_timeout.0.max(LEAST_READ_LIMIT)
+        } else {
+            self.settings.command_timeout.0
         };
         caught(self.world.run(self.set, command, side, limit))?.or_else(|why| {
             self.unsettled |= !command.only_reads();

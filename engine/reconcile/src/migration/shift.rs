@@ -74,11 +74,10 @@ pub(super) fn go_back(world: &mut dyn MigrationWorld, settings: &Migration) -> M
     world.record_share(recorded.continued(epoch, 0))?;
     world.announce("sending all new connections to the old cluster");
     let told = call(world, BalancerCall::TakeBack(epoch))?;
-    let unhealthy = match reached(&told).any(|it| it.share.step > 0) {
-        true => {
-            "the new cluster gets its connections until it recovers: repair it, and shift to 0 again"
-        }
-        false => "its share is 100%: repair it, or shift to the new cluster",
+    let unhealthy = if reached(&told).any(|it| it.share.step > 0) {
+        "the new cluster gets its connections until it recovers: repair it, and shift to 0 again"
+    } else {
+        "its share is 100%: repair it, or shift to the new cluster"
     };
     let seen = drain(world, settings, New, &|seen| {
         require_healthy(seen, Old).map_err(|it| it.and(unhealthy))

@@ -124,9 +124,10 @@ fn condition(
     }
     let prepared = observed.history.prepared.contains(&node.id);
     if node.existing.is_some() {
-        return match prepared || observed.machines.contains_key(&node.id) {
-            true => MachineCondition::Held("the existing host is unreachable".to_owned()),
-            false => MachineCondition::Unprepared,
+        return if prepared || observed.machines.contains_key(&node.id) {
+            MachineCondition::Held("the existing host is unreachable".to_owned())
+        } else {
+            MachineCondition::Unprepared
         };
     }
     match index.provider_view(&node.provider, &node.id) {
@@ -206,15 +207,16 @@ fn address_of_another(
         );
     }
     let (pool, number) = other.as_str().rsplit_once('/').unwrap_or_default();
-    match host.id.as_str().starts_with(&format!("{pool}/")) {
-        true => format!(
+    if host.id.as_str().starts_with(&format!("{pool}/")) {
+        format!(
             "its address belongs to {other}: hosts are identified by their position in the list \
              unless they have a number, so give this host `number: {number}`"
-        ),
-        false => format!(
+        )
+    } else {
+        format!(
             "its address belongs to {other}: to move a host to another node pool, first apply \
              the manifest without it"
-        ),
+        )
     }
 }
 

@@ -34,13 +34,14 @@ pub fn lost_volumes(observed: &Observation) -> Vec<BlockedResource> {
     let describe = |((machine, is_gone), claims): ((&ResourceId, bool), BTreeSet<&str>)| {
         let remedy = remedy(&claims, &cluster.data.backups.scheduled);
         let claims = Vec::from_iter(claims).join(", ");
-        let reason = match is_gone {
-            true => format!("the machine is gone, with the data of {claims}; {remedy}"),
+        let reason = if is_gone {
+            format!("the machine is gone, with the data of {claims}; {remedy}")
+        } else {
             // A Node can also be registered again by a machine that still has its disk.
-            false => format!(
+            format!(
                 "the node was recreated, and the pods of {claims} do not start; if `kubectl \
                  describe pod` shows that the volume no longer exists, {remedy}"
-            ),
+            )
         };
         let resource = machine.clone();
         BlockedResource { resource, reason }
@@ -73,11 +74,10 @@ fn is_gone(observed: &Observation, cluster: &ClusterView, machine: &ResourceId) 
         return false;
     }
     let node = cluster.nodes.iter().find(|it| it.machine == *machine);
-    match observed.history.created.contains(machine) {
-        true => node.is_none_or(|it| !it.ready),
-        false => {
-            node.is_none() && is_managed(machine) && !observed.history.prepared.contains(machine)
-        }
+    if observed.history.created.contains(machine) {
+        node.is_none_or(|it| !it.ready)
+    } else {
+        node.is_none() && is_managed(machine) && !observed.history.prepared.contains(machine)
     }
 }
 

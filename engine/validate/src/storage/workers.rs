@@ -96,9 +96,10 @@ fn all_on_spot(view: ManifestView<'_>, copies: u32, spread: Domain) -> Option<Fi
 /// For local volumes: the copies of a workload's data, and what keeps them apart.
 fn local_replicas(workload: &Workload) -> Option<(u32, Domain)> {
     let spread = workload.spread.map_or(Domain::Node, |spread| spread.across);
-    match workload.is_database() {
-        true => Some((workload.replicas, spread)),
-        false => workload.is_stateful().then_some((1, Domain::Node)),
+    if workload.is_database() {
+        Some((workload.replicas, spread))
+    } else {
+        workload.is_stateful().then_some((1, Domain::Node))
     }
 }
 

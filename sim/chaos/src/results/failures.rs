@@ -254,9 +254,10 @@ fn hit_cells(hit: Option<&HitClients>, within: Span) -> [TableCell; 4] {
         return [none(), none(), none(), none()];
     };
     let time = |ms: u64| {
-        let text = match ms > within.as_ms() {
-            true => format!("> {within}"),
-            false => value_text(ms, MeasureUnit::Ms),
+        let text = if ms > within.as_ms() {
+            format!("> {within}")
+        } else {
+            value_text(ms, MeasureUnit::Ms)
         };
         TableCell::figure(ms as f64, text).in_unit("ms")
     };

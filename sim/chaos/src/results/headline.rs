@@ -18,9 +18,10 @@ pub fn headline(campaign: &ChaosCampaign) -> String {
     let mut texts: Vec<String> = texts.into_iter().flatten().collect();
     texts.extend(super::unknown::reservations(campaign));
     texts.extend(doubts(&scenarios));
-    match texts.is_empty() {
-        true => "Nothing was run.".to_owned(),
-        false => texts.join(" "),
+    if texts.is_empty() {
+        "Nothing was run.".to_owned()
+    } else {
+        texts.join(" ")
     }
 }
 

@@ -187,9 +187,10 @@ fn all_shards(reports: &[ChaosCampaign]) -> Result<(), UnfitShards> {
     let missing = first.into_iter().flat_map(|shard| shard.all());
     let missing = missing.filter(|shard| !given.contains(&Some(*shard)));
     let missing: Vec<String> = missing.map(|shard| shard.to_string()).collect();
-    match missing.is_empty() {
-        true => Ok(()),
-        false => Err(UnfitShards::Missing(missing)),
+    if missing.is_empty() {
+        Ok(())
+    } else {
+        Err(UnfitShards::Missing(missing))
     }
 }
 

@@ -50,9 +50,10 @@ fn runs_of_failures(campaign: &ChaosCampaign) -> Option<PageSection> {
     let is_one_file = all.first()?.1.file == all.last()?.1.file;
     let folded = all.iter().map(|(at, runs, impact)| {
         let name = format!("{} · survived: {}", runs.heading(), holds_cell(impact).text);
-        let name = match is_one_file {
-            true => name,
-            false => format!("{}: {name}", runs.file),
+        let name = if is_one_file {
+            name
+        } else {
+            format!("{}: {name}", runs.file)
         };
         PageBlock::Details(name, section((*at, *runs)).blocks)
     });

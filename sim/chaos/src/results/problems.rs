@@ -17,9 +17,10 @@ pub(super) struct CampaignProblem<'a> {
 pub(super) fn problems(campaign: &ChaosCampaign) -> Vec<CampaignProblem<'_>> {
     let mut all = Vec::new();
     for suite in &campaign.suites {
-        let runs: Vec<&RunOutcome> = match suite.is_search {
-            true => suite.failed_runs(),
-            false => suite.missed_run().into_iter().collect(),
+        let runs: Vec<&RunOutcome> = if suite.is_search {
+            suite.failed_runs()
+        } else {
+            suite.missed_run().into_iter().collect()
         };
         all.extend(runs.into_iter().map(|run| CampaignProblem { suite, run }));
     }

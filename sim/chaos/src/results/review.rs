@@ -110,9 +110,10 @@ fn problem_table(
     let mut table = PageTable::new(if is_full { "failed" } else { "worst" }, "", columns);
     for problem in all {
         let CampaignProblem { suite, run } = problem;
-        let cause = match is_full {
-            true => failure_cause(run),
-            false => problem.reasons().join("; "),
+        let cause = if is_full {
+            failure_cause(run)
+        } else {
+            problem.reasons().join("; ")
         };
         let title = TableCell::text(problem.title()).toned(Tone::Bad);
         let mut row = vec![title, TableCell::text(cause)];

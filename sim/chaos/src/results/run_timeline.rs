@@ -68,9 +68,10 @@ fn faults(all: &[TimelineBar]) -> Vec<ChartRow> {
     let mut rows: Vec<(String, Vec<TimelineBar>)> = Vec::new();
     for fault in all {
         let known = rows.iter().any(|(name, _)| *name == fault.label);
-        let name = match known || rows.len() < FAULT_ROWS {
-            true => fault.label.as_str(),
-            false => "other faults",
+        let name = if known || rows.len() < FAULT_ROWS {
+            fault.label.as_str()
+        } else {
+            "other faults"
         };
         match rows.iter_mut().find(|(known, _)| known == name) {
             Some((_, bars)) => bars.push(fault.clone()),

@@ -82,9 +82,10 @@ pub(super) fn blocks(suite: &ScenarioRuns) -> Vec<PageBlock> {
 
 /// What no run of a search reached, so that it says nothing about it.
 pub(super) fn never_happened(suite: &ScenarioRuns) -> Option<PageBlock> {
-    let never = match suite.is_search {
-        true => never_reached(&suite.runs),
-        false => Vec::new(),
+    let never = if suite.is_search {
+        never_reached(&suite.runs)
+    } else {
+        Vec::new()
     };
     if never.is_empty() {
         return None;

@@ -61,12 +61,13 @@ impl FromStr for CampaignShard {
         let (number, of) = text.split_once('/').ok_or(InvalidShard)?;
         let parse = |part: &str| part.parse::<u64>().map_err(|_| InvalidShard);
         let (number, of) = (parse(number)?, parse(of)?);
-        match (1..=SHARDS_MAX).contains(&of) && number <= of {
-            true => Ok(Self {
+        if (1..=SHARDS_MAX).contains(&of) && number <= of {
+            Ok(Self {
                 number: number % of,
                 of,
-            }),
-            false => Err(InvalidShard),
+            })
+        } else {
+            Err(InvalidShard)
         }
     }
 }

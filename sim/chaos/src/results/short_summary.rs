@@ -31,12 +31,12 @@ pub fn gated_summary(
         let meant = all.iter().filter(move |it| it.is_required() == is_required);
         meant.map(problem_entry)
     };
-    let (failed, missed) = match campaign.suites.iter().all(|it| it.demand.is_some()) {
-        true if campaign.verdict() >= Verdict::Invalid => {
-            ("Not survived, or unknown", NOT_REQUIRED)
-        }
-        true => (REQUIRED, NOT_REQUIRED),
-        false => ("Failed", "Missed, but not required"),
+    let (failed, missed) = if !campaign.suites.iter().all(|it| it.demand.is_some()) {
+        ("Failed", "Missed, but not required")
+    } else if campaign.verdict() >= Verdict::Invalid {
+        ("Not survived, or unknown", NOT_REQUIRED)
+    } else {
+        (REQUIRED, NOT_REQUIRED)
     };
     let suites = || campaign.suites.iter();
     let shrunk = suites().flat_map(|it| &it.shrunk).map(|it| ListEntry {

@@ -12,9 +12,10 @@ pub(super) fn verdict_cell(verdict: Verdict) -> TableCell {
 }
 
 pub(super) fn verdict_tone(verdict: Verdict) -> Tone {
-    match verdict.is_acceptable() {
-        true => Tone::Good,
-        false => Tone::Bad,
+    if verdict.is_acceptable() {
+        Tone::Good
+    } else {
+        Tone::Bad
     }
 }
 
@@ -44,9 +45,10 @@ pub(super) fn expectations(at: usize, all: &[ExpectationStatistics]) -> PageTabl
     for one in all {
         // Where nothing was measured and the expectation held, no seed is worse than another.
         let tells = one.values.is_some() || !one.verdict.is_acceptable();
-        let seed = match tells {
-            true => seed_cell(one.worst_seed),
-            false => TableCell::text(""),
+        let seed = if tells {
+            seed_cell(one.worst_seed)
+        } else {
+            TableCell::text("")
         };
         let mut row = vec![TableCell::text(&one.name), verdict_cell(one.verdict), seed];
         row.extend(value_cells(one.values, one.unit));

@@ -18,12 +18,11 @@ pub(super) fn fault_costs(scenario: &Scenario, evidence: &RunEvidence) -> Vec<Fa
         let until = evidence.until_next_fault(number);
         // A fault of name servers, for example, neither takes nodes away nor ends the effect of
         // another fault on them.
-        let (not_ready, ready) = match reaches_nodes(injected) {
-            true => {
-                let until = evidence.until_next_matching_fault(number, reaches_nodes);
-                node_readiness(&evidence.readiness, injected.from, injected.to, until)
-            }
-            false => Default::default(),
+        let (not_ready, ready) = if reaches_nodes(injected) {
+            let until = evidence.until_next_matching_fault(number, reaches_nodes);
+            node_readiness(&evidence.readiness, injected.from, injected.to, until)
+        } else {
+            Default::default()
         };
         let (from, to) = (injected.from, injected.to);
         let replaced = |(workload, missing): (&String, &Vec<(Time, u32)>)| {

@@ -63,9 +63,10 @@ fn evaluate_one(evidence: &RunEvidence, expected: &Expectation) -> ExpectationOu
         value: measured.value,
         unit: measured.unit,
     };
-    match expected.required || matches!(verdict, Verdict::Pass | Verdict::Invalid) {
-        true => outcome,
-        false => outcome.excused(),
+    if expected.required || matches!(verdict, Verdict::Pass | Verdict::Invalid) {
+        outcome
+    } else {
+        outcome.excused()
     }
 }
 

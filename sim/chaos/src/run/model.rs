@@ -116,9 +116,10 @@ impl<'a> ModelRun<'a> {
                     self.world.begin_part();
                 }
                 TimelineStep::RunUntil(time) => {
-                    let is_over = match timeline.current_phase().skip_quiet_time {
-                        true => self.run_with_skips(time, &mut timeline),
-                        false => self.run_phase(time, &timeline),
+                    let is_over = if timeline.current_phase().skip_quiet_time {
+                        self.run_with_skips(time, &mut timeline)
+                    } else {
+                        self.run_phase(time, &timeline)
                     };
                     if is_over {
                         timeline.end_phase(self.world.now());

@@ -142,9 +142,10 @@ impl<'a> ScenarioTimeline<'a> {
                 RoundPart::Wait => {
                     let next = self.next_instant(now);
                     self.steps.push_back(TimelineStep::RunUntil(next));
-                    match next < self.to {
-                        true => RoundPart::EndFaults,
-                        false => RoundPart::EndPhase,
+                    if next < self.to {
+                        RoundPart::EndFaults
+                    } else {
+                        RoundPart::EndPhase
                     }
                 }
                 RoundPart::EndFaults => {
@@ -212,9 +213,10 @@ impl<'a> ScenarioTimeline<'a> {
                     nth,
                 });
                 let Some(every) = fault.every else { break };
-                at += match fault.poisson {
-                    true => gaps.exponential(every.0).max(Span::from_ms(1)),
-                    false => every.0,
+                at += if fault.poisson {
+                    gaps.exponential(every.0).max(Span::from_ms(1))
+                } else {
+                    every.0
                 };
             }
         }
@@ -223,9 +225,10 @@ impl<'a> ScenarioTimeline<'a> {
 
     fn next_instant(&self, now: Time) -> Time {
         let planned = self.next_planned();
-        match self.waiting.is_empty() {
-            true => planned,
-            false => planned.min(now + CONDITION_INTERVAL),
+        if self.waiting.is_empty() {
+            planned
+        } else {
+            planned.min(now + CONDITION_INTERVAL)
         }
     }
 

@@ -112,9 +112,10 @@ fn fewer_nodes(pool: &NodePool) -> Vec<NodePool> {
     }
     let with = |size: u64| {
         let mut less = pool.clone();
-        match pool.hosts.is_empty() {
-            true => (less.count, less.autoscale) = (u32::try_from(size).ok(), None),
-            false => less.hosts.truncate(size as usize),
+        if pool.hosts.is_empty() {
+            (less.count, less.autoscale) = (u32::try_from(size).ok(), None)
+        } else {
+            less.hosts.truncate(size as usize)
         }
         less
     };

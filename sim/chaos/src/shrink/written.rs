@@ -96,8 +96,9 @@ fn short_name(text: &str) -> String {
         }
         name.push_str(&word.to_ascii_lowercase());
     }
-    match name.is_empty() {
-        true => "failure".to_owned(),
-        false => name,
+    if name.is_empty() {
+        "failure".to_owned()
+    } else {
+        name
     }
 }

@@ -61,9 +61,10 @@ fn clients_with(manifest: &Manifest, sends_all: impl Fn(&Workload) -> bool) -> V
     let most = (MOST * 1_000 / used.len().max(1) as u64).max(LEAST * 1_000);
     let mut clients: Vec<Value> = Vec::new();
     for (at, &(workload, Traffic { rate, through, .. })) in used.iter().enumerate() {
-        let rate = match sends_all(workload) {
-            true => rate.0.max(LEAST * 1_000),
-            false => rate.0.clamp(LEAST * 1_000, most),
+        let rate = if sends_all(workload) {
+            rate.0.max(LEAST * 1_000)
+        } else {
+            rate.0.clamp(LEAST * 1_000, most)
         };
         let rate = Rate(rate).to_string();
         let mut users = json!({

@@ -10,9 +10,12 @@ use serde_json::{Value, json};
 
 /// A name for the command line and for files: lower-case letters, digits and hyphens.
 pub(super) fn short_name(text: &str) -> String {
-    let short = |c: char| match c.is_ascii_alphanumeric() {
-        true => c.to_ascii_lowercase(),
-        false => '-',
+    let short = |c: char| {
+        if c.is_ascii_alphanumeric() {
+            c.to_ascii_lowercase()
+        } else {
+            '-'
+        }
     };
     text.chars().map(short).collect()
 }
@@ -91,9 +94,10 @@ fn lost_places(
         Failure {
             name: format!("{word}-{}", short_name(&domain.name)),
             title: format!("{word} {} lost", domain.name),
-            course: match smallest >= objectives.survive.into() {
-                true => FailureCourse::Survived,
-                false => FailureCourse::Shown,
+            course: if smallest >= objectives.survive.into() {
+                FailureCourse::Survived
+            } else {
+                FailureCourse::Shown
             },
             faults: outage_faults(topology, domain),
             changes: Vec::new(),

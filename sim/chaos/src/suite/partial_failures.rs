@@ -17,9 +17,10 @@ pub(super) fn failures(domains: &[FailureDomain], resilience: &Resilience) -> Ve
     if providers.len() < 2 {
         return Vec::new();
     }
-    let course = match resilience.survive_partial_failures {
-        true => FailureCourse::Survived,
-        false => FailureCourse::Advisory,
+    let course = if resilience.survive_partial_failures {
+        FailureCourse::Survived
+    } else {
+        FailureCourse::Advisory
     };
     let mut failures = Vec::new();
     for provider in &providers {

@@ -17,9 +17,10 @@ pub(super) fn failures(cluster: &Cluster) -> Vec<Failure> {
         let names: Vec<&str> = pools.iter().map(|pool| pool.name.as_str()).collect();
         json!({"at": "5s", "replace": names})
     };
-    let moves = match cluster.workloads.iter().any(Workload::is_stateful) {
-        true => ", and their data moved",
-        false => "",
+    let moves = if cluster.workloads.iter().any(Workload::is_stateful) {
+        ", and their data moved"
+    } else {
+        ""
     };
     let mut failures = vec![
         failure(

@@ -187,9 +187,10 @@ impl ScenarioParts<'_> {
         let switches_over = |one: &Workload| drains && one.is_database();
         let share = |of: &Value| {
             let mut own = workloads.iter().filter(|one| *of == users_of(one));
-            match own.any(|one| one.reaches(workloads, switches_over)) {
-                true => self.objectives.availability.min(WITH_SWITCHOVERS),
-                false => self.objectives.availability,
+            if own.any(|one| one.reaches(workloads, switches_over)) {
+                self.objectives.availability.min(WITH_SWITCHOVERS)
+            } else {
+                self.objectives.availability
             }
         };
         let of_clients = |of: &Value| match failure.course {

@@ -135,9 +135,10 @@ pub(super) fn catching_up(cluster: &Cluster) -> Span {
 /// The time in which so many machines may leave with their data. None if the data cannot move, as those of a
 /// local volume without replicas, or would take too long.
 pub(super) fn leaving_time(cluster: &Cluster, has_pods: bool, machines: u64) -> Option<Span> {
-    let copying = match has_pods && cluster.workloads.iter().any(Workload::is_stateful) {
-        true => copying(cluster).filter(|copying| *copying < LONGEST_MOVE)?,
-        false => Span::ZERO,
+    let copying = if has_pods && cluster.workloads.iter().any(Workload::is_stateful) {
+        copying(cluster).filter(|copying| *copying < LONGEST_MOVE)?
+    } else {
+        Span::ZERO
     };
     Some(copying.times(SLOWER) + LEAVING.times(machines + 1))
 }

@@ -44,9 +44,10 @@ pub(super) fn with_local_database(manifest: &Manifest, world: u64) -> Manifest {
         spec.workloads
             .push(serde_json::from_value(database).expect("a valid workload"));
     }
-    match workers > 1 && can_be_simulated(&next) {
-        true => next,
-        false => manifest.clone(),
+    if workers > 1 && can_be_simulated(&next) {
+        next
+    } else {
+        manifest.clone()
     }
 }
 

@@ -105,11 +105,14 @@ pub(super) struct FaultDraws<'a> {
 impl<'a> FaultDraws<'a> {
     pub(super) fn new(world: &'a SwarmWorld, mut rng: SeededRng, within: Span) -> Self {
         let mut kinds: Vec<FaultKind> = Vec::new();
-        let all = match is_changing(world.number) {
-            true if has_operator(world.number) => KINDS_WITH_OPERATOR,
-            true if aims_at_storage(world.number) => KINDS_FOR_STORAGE,
-            true => KINDS_IN_OPERATIONS,
-            false => KINDS,
+        let all = if !is_changing(world.number) {
+            KINDS
+        } else if has_operator(world.number) {
+            KINDS_WITH_OPERATOR
+        } else if aims_at_storage(world.number) {
+            KINDS_FOR_STORAGE
+        } else {
+            KINDS_IN_OPERATIONS
         };
         for kind in all {
             if rng.chance(0.5) {
@@ -238,9 +241,10 @@ fn slowness(draws: &mut FaultDraws<'_>) -> Option<Value> {
 /// A crash that comes again and again hits moments that a single one would miss.
 fn repeated(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let leader = json!({"role": "control-plane", "pick": "leader"});
-    let mut fault = match draws.rng.chance(0.6) {
-        true => json!({"do": "orchestrator.crash"}),
-        false => json!({"do": "process.kill", "process": "etcd", "where": leader}),
+    let mut fault = if draws.rng.chance(0.6) {
+        json!({"do": "orchestrator.crash"})
+    } else {
+        json!({"do": "process.kill", "process": "etcd", "where": leader})
     };
     fault["every"] = json!(draws.pick(&["20s", "60s"])?);
     fault["poisson"] = json!(true);
@@ -255,13 +259,12 @@ fn process(draws: &mut FaultDraws<'_>) -> Option<Value> {
 
 fn network(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let among_members = draws.rng.chance(0.6);
-    let mut fault = match among_members {
-        true => {
-            let one = draws.target(Some(Role::ControlPlane))?;
-            let both_ways = draws.rng.chance(0.5);
-            json!({"between": [one, {"role": "control-plane"}], "symmetric": both_ways})
-        }
-        false => json!({"where": draws.target(None)?}),
+    let mut fault = if among_members {
+        let one = draws.target(Some(Role::ControlPlane))?;
+        let both_ways = draws.rng.chance(0.5);
+        json!({"between": [one, {"role": "control-plane"}], "symmetric": both_ways})
+    } else {
+        json!({"where": draws.target(None)?})
     };
     fault["do"] =
         json!(draws.pick(&["net.partition", "net.partition", "net.delay", "net.loss"])?);
@@ -294,10 +297,11 @@ fn names(draws: &mut FaultDraws<'_>) -> Option<Value> {
 }
 
 fn orchestrator(draws: &mut FaultDraws<'_>) -> Option<Value> {
-    Some(match draws.world.is_built {
-        true => json!({"do": "orchestrator.crash"}),
+    Some(if draws.world.is_built {
+        json!({"do": "orchestrator.crash"})
+    } else {
         // While a cluster is built from nothing, something is changing all the time.
-        false => json!({"do": "orchestrator.crash", "every": "90s", "poisson": true}),
+        json!({"do": "orchestrator.crash", "every": "90s", "poisson": true})
     })
 }
 

@@ -20,8 +20,9 @@ pub(super) fn with_standbys(manifest: &Manifest) -> Manifest {
         pools,
         home: "~/standby".to_owned(),
     });
-    match can_be_simulated(&next) {
-        true => next,
-        false => unprotected,
+    if can_be_simulated(&next) {
+        next
+    } else {
+        unprotected
     }
 }

@@ -76,9 +76,10 @@ impl SwarmPlan {
         }
         let lasts = Span::from_secs(60 * (6 + rng.below(7)));
         let has_rest = world.is_built && rng.chance(0.75);
-        let mut faults = match has_rest {
-            true => broken_rest(world, &mut rng),
-            false => Vec::new(),
+        let mut faults = if has_rest {
+            broken_rest(world, &mut rng)
+        } else {
+            Vec::new()
         };
         let changes = changes(world, &mut rng);
         let count = 1 + rng.below(MOST_FAULTS);
@@ -159,9 +160,10 @@ impl SwarmPlan {
 
     fn draw_storage(world: &SwarmWorld, mut rng: SeededRng) -> Self {
         let lasts = MOVING + Span::from_secs(60 * (1 + rng.below(10)));
-        let routine = match moves_local_data(world.number) {
-            true => databases::routine(world, &mut rng),
-            false => storage::routine(world, &mut rng),
+        let routine = if moves_local_data(world.number) {
+            databases::routine(world, &mut rng)
+        } else {
+            storage::routine(world, &mut rng)
         };
         let count = 1 + rng.below(MOST_FAULTS - 2);
         let mut draws = FaultDraws::new(world, rng, MOVING);

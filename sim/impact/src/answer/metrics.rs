@@ -26,9 +26,10 @@ fn labels(pairs: &[(&str, &str)]) -> String {
 fn gauge(name: &str, help: &str, samples: Samples) -> String {
     let mut out = format!("# HELP quorate_{name} {help}\n# TYPE quorate_{name} gauge\n");
     for (labels, value) in samples {
-        let _ = match value.is_infinite() {
-            true => writeln!(out, "quorate_{name}{labels} +Inf"),
-            false => writeln!(out, "quorate_{name}{labels} {value}"),
+        let _ = if value.is_infinite() {
+            writeln!(out, "quorate_{name}{labels} +Inf")
+        } else {
+            writeln!(out, "quorate_{name}{labels} {value}")
         };
     }
     out

@@ -165,10 +165,9 @@ fn of_kind(found: &Assessment, kind: LossKind) -> Option<TableCell> {
         kind.word(),
         losses().count()
     );
-    Some(
-        match worst.required || worst.verdict == LossVerdict::Holds {
-            true => TableCell::text(text).toned(tone(worst.verdict)),
-            false => TableCell::text(format!("{text}, not required")).toned(Tone::Warn),
-        },
-    )
+    Some(if worst.required || worst.verdict == LossVerdict::Holds {
+        TableCell::text(text).toned(tone(worst.verdict))
+    } else {
+        TableCell::text(format!("{text}, not required")).toned(Tone::Warn)
+    })
 }

@@ -171,9 +171,10 @@ impl<'a> Scene<'a> {
     fn draw_nodes(&mut self, slot: &PictureSlot, nodes: &[usize]) {
         let lost = nodes.iter().filter(|it| self.lost.contains(*it)).count();
         let state = |label: &str, look| item(slot, ItemShape::State, label, look);
-        let before = match nodes.iter().any(|it| self.found.layout[*it].is_ready) {
-            true => state("Ready", ItemLook::Works),
-            false => state("NotReady", ItemLook::Unknown),
+        let before = if nodes.iter().any(|it| self.found.layout[*it].is_ready) {
+            state("Ready", ItemLook::Works)
+        } else {
+            state("NotReady", ItemLook::Unknown)
         };
         let then = match (lost, nodes.len()) {
             (0, _) => before.clone(),
@@ -232,17 +233,18 @@ impl<'a> Scene<'a> {
                 0 => word.to_owned(),
                 all => format!("{count} of {}", count_text(all, "pod")),
             };
-            let back = match hit.pods_at_end < hit.pods {
-                true => (
+            let back = if hit.pods_at_end < hit.pods {
+                (
                     outage.end..self.end,
                     ItemLook::Waits,
                     pods(hit.pods_at_end, "up"),
-                ),
-                false => (
+                )
+            } else {
+                (
                     outage.end..self.end,
                     ItemLook::Works,
                     "recovered".to_owned(),
-                ),
+                )
             };
             let states = [
                 (0..FAILS_AT, ItemLook::Works, pods(hit.pods, "up")),

@@ -114,9 +114,10 @@ fn within(answer: &Answer<'_>, room: Room) -> Summary {
 
 /// A row for each workload that a required failure affects. With a baseline, only for those that fail the check.
 pub(super) fn worst_workloads(answer: &Answer<'_>, most: usize) -> Vec<PageBlock> {
-    let least = match answer.check.baseline.is_used() {
-        true => Urgency::Unknown,
-        false => Urgency::Survives,
+    let least = if answer.check.baseline.is_used() {
+        Urgency::Unknown
+    } else {
+        Urgency::Survives
     };
     let all = &answer.workloads;
     let all = &all[..all.partition_point(|it| it.worst().urgency() >= least)];

@@ -207,9 +207,10 @@ impl Group {
                 .is_some_and(software::is_stateful),
             _ => pods.iter().any(|it| data::may_have_data(model, *it)),
         };
-        match is_set && members > 1 {
-            true => OutageRule::MaybeMajority { members, rto },
-            false => OutageRule::Count,
+        if is_set && members > 1 {
+            OutageRule::MaybeMajority { members, rto }
+        } else {
+            OutageRule::Count
         }
     }
 

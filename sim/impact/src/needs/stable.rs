@@ -52,11 +52,12 @@ fn stem<'w>(model: &Model<'_>, workload: &'w ModelWorkload<'_>) -> Option<&'w st
         _ => false,
     };
     let is_for_node = is_bare || template.node_selector.contains_key(label::HOSTNAME);
-    let stem = match is_revision {
-        true => Some(unnumbered),
-        false => title
+    let stem = if is_revision {
+        Some(unnumbered)
+    } else {
+        title
             .strip_suffix(&model.nodes[pod.node].placement.name)
-            .filter(|_| is_for_node),
+            .filter(|_| is_for_node)
     };
     stem.filter(|it| it.ends_with('-'))
 }

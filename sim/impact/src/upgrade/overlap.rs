@@ -33,10 +33,7 @@ impl Upgrades<'_, '_, '_> {
                 hit.cause_kind = CauseKind::OverlappingDrains;
             }
             let has_budget = need.pods.iter().all(|it| self.budget_of.contains_key(it));
-            hit.cause += match has_budget {
-                true => "; to make each drain wait for the pods of the last one, let its PodDisruptionBudget allow fewer evictions",
-                false => "; to make each drain wait for the pods of the last one, add a PodDisruptionBudget",
-            };
+            hit.cause += if has_budget { "; to make each drain wait for the pods of the last one, let its PodDisruptionBudget allow fewer evictions" } else { "; to make each drain wait for the pods of the last one, add a PodDisruptionBudget" };
             Some(hit)
         });
         hits.collect()

@@ -203,9 +203,10 @@ impl SimNode {
             return processes.sync_by(now + NOTICE);
         }
         for component in Component::ALL {
-            let next = match self.runs(component) {
-                true => self.sync_running(env, component),
-                false => self.sync_missing(env, component),
+            let next = if self.runs(component) {
+                self.sync_running(env, component)
+            } else {
+                self.sync_missing(env, component)
             };
             next.inspect(|at| self.processes.sync_by(*at));
         }
@@ -241,9 +242,10 @@ impl SimNode {
             PodState::Leaves(at) if at > now => return Some(at),
             PodState::Runs | PodState::Leaves(_) => {
                 running.state = PodState::Ends(now + GRACE);
-                let end = match manifest.is_empty() {
-                    true => PodEnd::Removed,
-                    false => PodEnd::Replaced,
+                let end = if manifest.is_empty() {
+                    PodEnd::Removed
+                } else {
+                    PodEnd::Replaced
                 };
                 env.changed(NodeEffect::PodEnds(component, end));
             }

@@ -125,9 +125,10 @@ impl SimNode {
     /// missing.
     #[must_use]
     pub fn newest_cas(&self) -> Option<Vec<(&'static str, String)>> {
-        let folder = match self.files().exists(paths::NEXT_CAS) {
-            true => paths::NEXT_CAS,
-            false => paths::PKI,
+        let folder = if self.files().exists(paths::NEXT_CAS) {
+            paths::NEXT_CAS
+        } else {
+            paths::PKI
         };
         let file = |name: &'static str| {
             let text = self.files().text(&format!("{folder}/{name}"))?;

@@ -49,9 +49,10 @@ impl ChartAxis {
     /// Where a value is; values outside are at the ends.
     pub(super) fn at(&self, value: f64) -> f64 {
         let value = value.clamp(self.from, self.to);
-        let share = match self.logarithmic {
-            true => libm::log(value / self.from) / libm::log(self.to / self.from),
-            false => (value - self.from) / (self.to - self.from),
+        let share = if self.logarithmic {
+            libm::log(value / self.from) / libm::log(self.to / self.from)
+        } else {
+            (value - self.from) / (self.to - self.from)
         };
         self.pixels.0 + (self.pixels.1 - self.pixels.0) * share
     }

@@ -28,15 +28,17 @@ pub(super) fn picture((x, y): (&str, &str), lines: &[NamedLine], log_y: bool) ->
         .collect();
     let all = || lines.iter().flat_map(|line| line.1.iter().copied());
     let (low, high) = range(all().map(|point| point.0))?;
-    let across = match low < high {
-        true => (low, high),
-        false => padded([low].into_iter())?,
+    let across = if low < high {
+        (low, high)
+    } else {
+        padded([low].into_iter())?
     };
     let across = ChartAxis::linear(across, (LEFT, right_of(NAMES)));
     let ys = || all().map(|point| point.1);
-    let up = match log_y {
-        true => ChartAxis::logarithmic(range(ys())?, (BOTTOM, TOP)),
-        false => ChartAxis::linear(padded(ys())?, (BOTTOM, TOP)),
+    let up = if log_y {
+        ChartAxis::logarithmic(range(ys())?, (BOTTOM, TOP))
+    } else {
+        ChartAxis::linear(padded(ys())?, (BOTTOM, TOP))
     };
     let inside = html! {
         (vertical(&up, y, LEFT, right_of(NAMES)))

@@ -70,9 +70,10 @@ fn tell_apart(names: &[Vec<char>], among: &[usize], most: usize, short: &mut [St
 
 fn from_letter(name: &[char], from: usize, most: usize) -> String {
     let rest = &name[from..];
-    let (shown, end) = match rest.len() < most {
-        true => (rest, ""),
-        false => (&rest[..most - 2], "…"),
+    let (shown, end) = if rest.len() < most {
+        (rest, "")
+    } else {
+        (&rest[..most - 2], "…")
     };
     format!("…{}{end}", shown.iter().collect::<String>())
 }

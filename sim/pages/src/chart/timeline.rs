@@ -152,9 +152,10 @@ impl RowArea<'_> {
         let mut path = String::new();
         for (at, count) in &level.steps {
             let (x, y) = (px(self.axis.at(*at)), px(height(*count)));
-            path.push_str(&match path.is_empty() {
-                true => format!("M{x} {y}"),
-                false => format!("H{x}V{y}"),
+            path.push_str(&if path.is_empty() {
+                format!("M{x} {y}")
+            } else {
+                format!("H{x}V{y}")
             });
         }
         path.push_str(&format!("H{}", px(self.axis.pixels.1)));

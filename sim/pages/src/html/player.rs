@@ -39,9 +39,10 @@ pub(super) fn player(opening: &PageOpening) -> Markup {
 
 /// The heading of the list of runs.
 pub(super) fn list_title(opening: &PageOpening) -> &'static str {
-    match opening.is_calculated {
-        true => "Failures in the picture",
-        false => "Simulated failures",
+    if opening.is_calculated {
+        "Failures in the picture"
+    } else {
+        "Simulated failures"
     }
 }
 

@@ -61,9 +61,10 @@ fn with_links(text: &str) -> Markup {
 
 /// A long path may be broken after each slash.
 fn breakable(word: &str) -> Markup {
-    let parts: Vec<&str> = match word.chars().count() > LONG {
-        true => word.split_inclusive('/').collect(),
-        false => vec![word],
+    let parts: Vec<&str> = if word.chars().count() > LONG {
+        word.split_inclusive('/').collect()
+    } else {
+        vec![word]
     };
     html! { @for (at, part) in parts.iter().enumerate() { @if at > 0 { wbr; } (part) } }
 }

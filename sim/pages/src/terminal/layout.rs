@@ -85,9 +85,10 @@ fn fitted(table: &PageTable, rows: &TextRows, room: Option<usize>) -> Option<Vec
         let body = &rows[1..];
         let numbers = body.iter().map(|row| row[column].width());
         let heading = longest_word(&rows[0][column]);
-        match table.columns[column].numeric {
-            true => numbers.max().unwrap_or_default().max(heading),
-            false => widest(&longest_word, column),
+        if table.columns[column].numeric {
+            numbers.max().unwrap_or_default().max(heading)
+        } else {
+            widest(&longest_word, column)
         }
     };
     let least: Vec<usize> = (0..widths.len()).map(least).collect();
@@ -123,9 +124,10 @@ fn in_columns(
             for (column, lines) in cells.iter().enumerate() {
                 let text = lines.get(at).map_or("", String::as_str);
                 let pad = " ".repeat(widths[column].saturating_sub(text.width()));
-                let _ = match table.columns[column].numeric {
-                    true => write!(line, "{pad}{text}{:GAP$}", ""),
-                    false => write!(line, "{text}{pad}{:GAP$}", ""),
+                let _ = if table.columns[column].numeric {
+                    write!(line, "{pad}{text}{:GAP$}", "")
+                } else {
+                    write!(line, "{text}{pad}{:GAP$}", "")
                 };
             }
             let _ = writeln!(out, "{}", line.trim_end());

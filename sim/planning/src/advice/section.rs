@@ -25,9 +25,10 @@ impl Advice {
         let first = self.proposals.first();
         let limit = first.and_then(|it| it.only_for_new_cluster.clone());
         let mut lead: Vec<_> = [self.lead()].into_iter().chain(limit).collect();
-        match self.reachable {
-            true => blocks.insert(1, PageBlock::Text(self.provider_limits.clone())),
-            false => lead.push(self.provider_limits.clone()),
+        if self.reachable {
+            blocks.insert(1, PageBlock::Text(self.provider_limits.clone()))
+        } else {
+            lead.push(self.provider_limits.clone())
         }
         PageSection::new("advice", "Advice", lead.join(" "), blocks)
     }
@@ -83,9 +84,10 @@ impl Advice {
         };
         vec![
             TableCell::text(name),
-            match point.changes.is_empty() {
-                true => TableCell::text("as it is").shown_as("no changes"),
-                false => TableCell::text(point.changes.join("; ")),
+            if point.changes.is_empty() {
+                TableCell::text("as it is").shown_as("no changes")
+            } else {
+                TableCell::text(point.changes.join("; "))
             },
             monthly,
             more,
@@ -145,9 +147,10 @@ impl Advice {
             points.push(("now".to_owned(), now.monthly, now.minutes_per_year, true));
         }
         let mut shown = self.front.iter().chain([&self.now]);
-        let price = match shown.any(|point| point.unpriced > 0) {
-            true => "Known prices",
-            false => "Price",
+        let price = if shown.any(|point| point.unpriced > 0) {
+            "Known prices"
+        } else {
+            "Price"
         };
         PageChart::new(
             "front-chart",

@@ -73,8 +73,9 @@ fn value_at(row: &Assumption, z: f64) -> f64 {
     } else {
         (row.value + part * (end - row.value)).max(0.0)
     };
-    match row.unit == "share" {
-        true => value.min(1.0),
-        false => value,
+    if row.unit == "share" {
+        value.min(1.0)
+    } else {
+        value
     }
 }

@@ -87,9 +87,10 @@ impl GammaDistribution {
             }
             let v = v * v * v;
             if libm::log(u) < 0.5 * x * x + d - d * v + d * libm::log(v) {
-                let back = match boost > 0.0 {
-                    true => libm::pow(1.0 - stream.unit(), 1.0 / self.shape),
-                    false => 1.0,
+                let back = if boost > 0.0 {
+                    libm::pow(1.0 - stream.unit(), 1.0 / self.shape)
+                } else {
+                    1.0
                 };
                 return d * v * back / self.rate;
             }

@@ -73,9 +73,10 @@ impl FailureClasses {
         for domain in &design.domains {
             let found = class(design, domain, &assumed);
             of.push(found.map(|(kind, key, whose)| {
-                let name = match whose.is_some() && key == kind.key() {
-                    true => format!("{key} {}", whose.as_deref().unwrap_or_default()),
-                    false => key.clone(),
+                let name = if whose.is_some() && key == kind.key() {
+                    format!("{key} {}", whose.as_deref().unwrap_or_default())
+                } else {
+                    key.clone()
                 };
                 *known.entry(name.clone()).or_insert_with(|| {
                     all.push(FailureClass::new(
@@ -203,9 +204,10 @@ impl FailureClass {
     /// How often such a domain is lost for good in a year, which its rate of outages leaves out. Only
     /// regions have such an assumption.
     fn lost_for_good(&self, assumed: &AssumedValues<'_>) -> f64 {
-        match self.kind == RateKind::Region {
-            true => assumed.value("region.loss"),
-            false => 0.0,
+        if self.kind == RateKind::Region {
+            assumed.value("region.loss")
+        } else {
+            0.0
         }
     }
 

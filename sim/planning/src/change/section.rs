@@ -217,9 +217,10 @@ impl SimulatedChange {
             ..10.0 => format!("{percent:.2} %"),
             _ => format!("{percent:.0} %"),
         };
-        let when = match self.copies_move {
-            true => "during the change",
-            false => "within two hours of the start",
+        let when = if self.copies_move {
+            "during the change"
+        } else {
+            "within two hours of the start"
         };
         format!(" In the simulated runs, {share} of the requests failed {when}.")
     }

@@ -85,17 +85,15 @@ impl ChangeForecast {
         wrong.extend(self.prerequisite.clone().map(PageBlock::Caution));
         wrong.extend(self.data.cautions());
         wrong.extend(after.problems(REASONS));
-        let effects: Vec<PageBlock> = match self.steps.is_empty() {
-            true => {
-                let missing = before
-                    .price
-                    .normal
-                    .missing_in_difference(&after.price.normal);
-                let missing =
-                    missing.map(|it| PageBlock::Text(missing_sentence(Some(it.as_str()))));
-                missing.into_iter().collect()
-            }
-            false => self.effects().into_iter().map(PageBlock::Text).collect(),
+        let effects: Vec<PageBlock> = if self.steps.is_empty() {
+            let missing = before
+                .price
+                .normal
+                .missing_in_difference(&after.price.normal);
+            let missing = missing.map(|it| PageBlock::Text(missing_sentence(Some(it.as_str()))));
+            missing.into_iter().collect()
+        } else {
+            self.effects().into_iter().map(PageBlock::Text).collect()
         };
         vec![wrong, effects, changed_headlines(before, after)]
     }
@@ -104,8 +102,9 @@ impl ChangeForecast {
 fn changed_headlines(before: &PlanningReport, after: &PlanningReport) -> Vec<PageBlock> {
     let mut table = headline_table(before, after, NAMES);
     table.rows.retain(|row| row[1] != row[2]);
-    match table.rows.is_empty() {
-        true => Vec::new(),
-        false => vec![PageBlock::Table(table)],
+    if table.rows.is_empty() {
+        Vec::new()
+    } else {
+        vec![PageBlock::Table(table)]
     }
 }

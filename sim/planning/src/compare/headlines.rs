@@ -24,9 +24,10 @@ pub fn summary(a: &PlanningReport, b: &PlanningReport, names: [&str; 2]) -> Summ
         missing_sentence(missing.as_deref())
     ))]);
     Summary {
-        verdict: match b.holds() {
-            true => trade_off(a, b),
-            false => format!("{} It {}.", trade_off(a, b), b.verdict()),
+        verdict: if b.holds() {
+            trade_off(a, b)
+        } else {
+            format!("{} It {}.", trade_off(a, b), b.verdict())
         },
         groups,
     }

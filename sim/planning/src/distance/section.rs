@@ -57,11 +57,10 @@ impl DistanceCosts {
             let ends = [all().min_by(Latency::order), all().max_by(Latency::order)];
             if let [Some(least), Some(most)] = ends {
                 let (least, most) = (shown(least), shown(most));
-                parts.push(match least == most {
-                    true => format!("etcd commits in {most} ms"),
-                    false => {
-                        format!("etcd commits in {least} to {most} ms, depending on the leader")
-                    }
+                parts.push(if least == most {
+                    format!("etcd commits in {most} ms")
+                } else {
+                    format!("etcd commits in {least} to {most} ms, depending on the leader")
                 });
             }
         }

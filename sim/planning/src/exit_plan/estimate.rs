@@ -98,8 +98,9 @@ impl MoveEstimate {
 
 pub(super) fn size_text(bytes: u64) -> String {
     let mib = bytes as f64 / 1_048_576.0;
-    match mib < 1024.0 {
-        true => format!("{mib:.1} MiB"),
-        false => format!("{:.1} GiB", mib / 1024.0),
+    if mib < 1024.0 {
+        format!("{mib:.1} MiB")
+    } else {
+        format!("{:.1} GiB", mib / 1024.0)
     }
 }

@@ -177,9 +177,10 @@ impl ExitPlan {
                     not show that any workload starts or works in the new cluster.";
         let mut blocks = vec![PageBlock::Text(rule.to_owned())];
         let rows = self.not_rehearsed.iter().map(|it| {
-            let data = match it.has_volumes {
-                true => TableCell::text("no step moves its volumes").toned(Tone::Bad),
-                false => TableCell::text("no persistent volumes"),
+            let data = if it.has_volumes {
+                TableCell::text("no step moves its volumes").toned(Tone::Bad)
+            } else {
+                TableCell::text("no persistent volumes")
             };
             [TableCell::text(&it.name), TableCell::text(&it.kind), data]
         });

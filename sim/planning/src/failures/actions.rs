@@ -43,9 +43,10 @@ pub(super) fn required_actions(
     let drops_addresses =
         entries.any(EntryPointImpact::is_half_lost) && spec.dns.iter().any(is_checked);
     if lost.services.stops_orchestrator(spec) {
-        let addresses = match drops_addresses {
-            true => ", and DNS still returns the failed addresses",
-            false => "",
+        let addresses = if drops_addresses {
+            ", and DNS still returns the failed addresses"
+        } else {
+            ""
         };
         acts.push(format!(
             "you: start quorate run elsewhere; until then nothing is replaced{addresses}"
@@ -66,9 +67,10 @@ pub(super) fn required_actions(
         } else {
             "machines"
         };
-        let but = match impact.volumes.iter().any(|kept| kept.gone > 0) {
-            true => ", except those with the last replica of a volume",
-            false => "",
+        let but = if impact.volumes.iter().any(|kept| kept.gone > 0) {
+            ", except those with the last replica of a volume"
+        } else {
+            ""
         };
         acts.push(format!(
             "quorate run: replaces {what} if the provider's API responds{but}"

@@ -24,9 +24,10 @@ pub(super) fn cluster_dns_impact(
         None => nodes.any(|node| lost.leaves(node)),
         Some(dns) => !dns.pods.is_empty() && quorum.level() != ImpactLevel::Down,
     };
-    Some(match has_pod {
-        true => ImpactLevel::Unaffected,
-        false => ImpactLevel::Down,
+    Some(if has_pod {
+        ImpactLevel::Unaffected
+    } else {
+        ImpactLevel::Down
     })
 }
 

@@ -171,9 +171,10 @@ impl<'a> LossAnalysis<'a> {
                 interrupted.insert(at, InterruptedWorkload { missing: 1, pods });
             } else if missing > 0 {
                 // In the worst case it may get too few pods, and then it does not recover.
-                let pods = match served.placed < served.needs {
-                    true => Vec::new(),
-                    false => displaced[at].clone(),
+                let pods = if served.placed < served.needs {
+                    Vec::new()
+                } else {
+                    displaced[at].clone()
                 };
                 interrupted.insert(at, InterruptedWorkload { missing, pods });
             }

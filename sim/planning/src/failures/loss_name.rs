@@ -44,9 +44,10 @@ fn any_of(names: &[String]) -> String {
     nodes.sort_unstable();
     let ((least, first), (most, last)) = (nodes[0], nodes[nodes.len() - 1]);
     let count = nodes.len();
-    match most - least + 1 == count as u64 {
-        true => format!("any of {count} nodes {first} to {last}"),
-        false => format!("any of {count} nodes between {first} and {last}"),
+    if most - least + 1 == count as u64 {
+        format!("any of {count} nodes {first} to {last}")
+    } else {
+        format!("any of {count} nodes between {first} and {last}")
     }
 }
 

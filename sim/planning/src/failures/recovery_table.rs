@@ -32,9 +32,10 @@ pub(super) fn recovery_table(rows: &[LossRow]) -> PageTable {
         };
         let share = share.in_unit("share");
         let mut entries = row.impact.api.iter().chain(&row.impact.ingress);
-        let names = match entries.any(EntryPointImpact::is_half_lost) {
-            true => "never",
-            false => "-",
+        let names = if entries.any(EntryPointImpact::is_half_lost) {
+            "never"
+        } else {
+            "-"
         };
         let dns = row.impact.cluster_dns.map_or("-", |_| "never");
         table.push(vec![

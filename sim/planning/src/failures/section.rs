@@ -154,9 +154,10 @@ fn impact_table(id: &'static str, caption: &str, rows: &[LossRow]) -> PageTable 
                     .in_unit("members that may fail")
             }
         };
-        let acts = match row.actions.is_empty() {
-            true => TableCell::text("nothing to do"),
-            false => TableCell::text(row.actions.join("; ")),
+        let acts = if row.actions.is_empty() {
+            TableCell::text("nothing to do")
+        } else {
+            TableCell::text(row.actions.join("; "))
         };
         table.push(vec![
             name_cell(&loss_name(&row.of)),

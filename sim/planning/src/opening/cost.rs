@@ -39,9 +39,10 @@ pub(crate) fn cost_answer(priced: Option<(&DesignPrice, &PlanningData)>) -> Page
     PageAnswer {
         question,
         figure: total.text,
-        tone: match unknown.is_empty() {
-            true => Tone::Plain,
-            false => Tone::Unknown,
+        tone: if unknown.is_empty() {
+            Tone::Plain
+        } else {
+            Tone::Unknown
         },
         details,
     }
@@ -61,9 +62,10 @@ fn largest_part(price: &DesignPrice, data: &PlanningData) -> Option<String> {
         PriceGroup::Egress => "outgoing traffic",
         other => other.word(),
     };
-    let of = match month.unknown.is_empty() {
-        true => "",
-        false => " of the known cost",
+    let of = if month.unknown.is_empty() {
+        ""
+    } else {
+        " of the known cost"
     };
     let share = 100.0 * amount / month.total;
     (amount > 0.0).then(|| format!("The largest part{of}: {name}, {share:.0}%."))

@@ -64,9 +64,10 @@ impl<'a> RecordedFailure<'a> {
 
     /// A run ends a failure soon after the time that is allowed, so a longer time is a lower bound.
     pub(crate) fn time_text(&self, ms: u64) -> String {
-        match ms > self.impact.within_ms {
-            true => format!("over {}", Duration(Span::from_ms(self.impact.within_ms))),
-            false => duration_text(ms as f64 / 1e3),
+        if ms > self.impact.within_ms {
+            format!("over {}", Duration(Span::from_ms(self.impact.within_ms)))
+        } else {
+            duration_text(ms as f64 / 1e3)
         }
     }
 

@@ -85,9 +85,10 @@ fn search(room: FreeRoom<'_>, steps: u64) -> SearchResult {
     let templates = (0..room.input.requests.len()).map(TemplateId);
     let requests = templates.flat_map(|template| room.cluster.requests(template));
     let resources: BTreeSet<&str> = requests.map(|(resource, _)| resource).collect();
-    match resources.len() <= RESOURCES {
-        true => PackingSearch::of(room, &Vec::from_iter(resources), steps).run(),
-        false => SearchResult::Unknown,
+    if resources.len() <= RESOURCES {
+        PackingSearch::of(room, &Vec::from_iter(resources), steps).run()
+    } else {
+        SearchResult::Unknown
     }
 }
 

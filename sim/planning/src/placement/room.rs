@@ -24,9 +24,10 @@ impl FreeRoom<'_> {
     /// The free CPU in thousandths of a core and memory in bytes; nothing on a node that is not open.
     pub(crate) fn free(self, node: usize) -> (u64, u64) {
         let free = |resource| self.cluster.free(NodeId(node), resource);
-        match self.is_open(node) {
-            true => (free(ResourceList::CPU), free(ResourceList::MEMORY)),
-            false => (0, 0),
+        if self.is_open(node) {
+            (free(ResourceList::CPU), free(ResourceList::MEMORY))
+        } else {
+            (0, 0)
         }
     }
 
@@ -37,9 +38,10 @@ impl FreeRoom<'_> {
 
     /// How many more pods of a workload a node has room for, whatever their spread.
     pub(crate) fn room_for(self, workload: usize, node: usize) -> u64 {
-        match self.is_eligible(workload, node) {
-            true => self.cluster.room_for(TemplateId(workload), NodeId(node)),
-            false => 0,
+        if self.is_eligible(workload, node) {
+            self.cluster.room_for(TemplateId(workload), NodeId(node))
+        } else {
+            0
         }
     }
 

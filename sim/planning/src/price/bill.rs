@@ -139,9 +139,12 @@ impl MonthlyBill<'_> {
             .find(kind, region.unwrap_or(&pool.provider), &name);
         let stated = stated_price(pool);
         let row = row.filter(|_| stated.is_none());
-        let price = row.and_then(|row| match pool.spot {
-            true => row.spot_monthly,
-            false => Some(row.monthly),
+        let price = row.and_then(|row| {
+            if pool.spot {
+                row.spot_monthly
+            } else {
+                Some(row.monthly)
+            }
         });
         let price = price.or(stated.map(|it| it.0));
         let origin = stated.map_or("", |_| ", price assumed in the manifest");

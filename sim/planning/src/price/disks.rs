@@ -31,10 +31,13 @@ pub fn pool_disks(kind: ProviderKind, pool: &NodePool, data: &PlanningData) -> V
         // Whole GiB must not become one more by the division.
         disk_type: billed_disk_type(kind, machine_type, (gb / GIB - 1e-6).ceil() as u64),
     };
-    let added = pool.disks.iter().map(|added| match kind.adds_disks() {
-        // Adapters order whole GiB.
-        true => disk(false, kind.disk_gib(added.size) as f64 * GIB),
-        false => disk(false, added.size.0 as f64 / 1e9),
+    let added = pool.disks.iter().map(|added| {
+        if kind.adds_disks() {
+            // Adapters order whole GiB.
+            disk(false, kind.disk_gib(added.size) as f64 * GIB)
+        } else {
+            disk(false, added.size.0 as f64 / 1e9)
+        }
     });
     let boot = boot_gb(kind, pool, data).map(|gb| disk(true, gb));
     boot.into_iter().chain(added).collect()
@@ -81,15 +84,16 @@ impl MonthlyBill<'_> {
             for disk in pool_disks(kind, pool, self.data) {
                 let typed = disk.disk_type.as_ref().map(|name| format!(" ({name})"));
                 let (name, typed) = (&pool.name, typed.unwrap_or_default());
-                let (what, unpriced) = match disk.boot {
-                    true => (
+                let (what, unpriced) = if disk.boot {
+                    (
                         format!("boot disks{typed} in {region}, one for each machine"),
                         format!("boot disks{typed} in {region}"),
-                    ),
-                    false => (
+                    )
+                } else {
+                    (
                         format!("{name}: additional disks{typed}"),
                         format!("disks{typed} of {name} in {region}"),
-                    ),
+                    )
                 };
                 let item = items.entry((disk.boot, pool.provider.as_str(), what));
                 let item = item.or_insert(DiskItem {
@@ -127,9 +131,12 @@ impl MonthlyBill<'_> {
             what,
             quantity: item.gb_months,
             unit: "GB-months",
-            amount: price.map(|row| match row.per_gb {
-                true => row.monthly * item.gb_months,
-                false => row.monthly * item.disk_months,
+            amount: price.map(|row| {
+                if row.per_gb {
+                    row.monthly * item.gb_months
+                } else {
+                    row.monthly * item.disk_months
+                }
             }),
             currency: price.map(|row| row.currency),
             steps: Vec::new(),

@@ -63,9 +63,10 @@ pub(crate) fn existing_month(
     let mut counts = BTreeMap::<BilledNode<'_>, usize>::new();
     for node in objects.nodes.values() {
         let billed = BilledNode {
-            group: match node.is_control_plane() {
-                true => PriceGroup::ControlPlane,
-                false => PriceGroup::Workers,
+            group: if node.is_control_plane() {
+                PriceGroup::ControlPlane
+            } else {
+                PriceGroup::Workers
             },
             kind: cloud_of(node, data),
             region: node.region(),
@@ -94,9 +95,12 @@ impl BilledNode<'_> {
         let region = self.region.unwrap_or_default();
         let known = self.kind.zip(self.machine_type);
         let row = known.and_then(|(kind, name)| data.machines.find(kind, region, name));
-        let price = row.and_then(|row| match self.is_spot {
-            true => row.spot_monthly,
-            false => Some(row.monthly),
+        let price = row.and_then(|row| {
+            if self.is_spot {
+                row.spot_monthly
+            } else {
+                Some(row.monthly)
+            }
         });
         let row = row.filter(|_| price.is_some());
         let name = self

@@ -37,9 +37,10 @@ impl<'a> TrafficModel<'a> {
         lost: &'a LostParts,
         hours: f64,
     ) -> Self {
-        let placement = match lost.nodes.is_empty() {
-            true => before.clone(),
-            false => before.after_loss(lost),
+        let placement = if lost.nodes.is_empty() {
+            before.clone()
+        } else {
+            before.after_loss(lost)
         };
         Self {
             design,

@@ -60,9 +60,10 @@ pub(super) fn missing_text<'a>(
     let mut names: Vec<String> = named.map(str::to_owned).collect();
     names.extend((more > 0).then(|| count_text(more, "more item")));
     let last = names.pop()?;
-    Some(match names.is_empty() {
-        true => last,
-        false => format!("{} and {last}", names.join(", ")),
+    Some(if names.is_empty() {
+        last
+    } else {
+        format!("{} and {last}", names.join(", "))
     })
 }
 

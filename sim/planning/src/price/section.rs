@@ -157,9 +157,10 @@ impl DesignPrice {
         match &self.failover {
             None => format!("A normal month costs {normal} before tax.{missing}"),
             Some(failover) => {
-                let time = match failover.hours < MONTH_HOURS {
-                    true => format!("{:.0} hours", failover.hours),
-                    false => "the whole month".to_owned(),
+                let time = if failover.hours < MONTH_HOURS {
+                    format!("{:.0} hours", failover.hours)
+                } else {
+                    "the whole month".to_owned()
                 };
                 format!(
                     "A normal month costs {normal} before tax. If provider {} is down for {time}, \
@@ -294,9 +295,10 @@ impl DesignPrice {
                 bars.push((name, bar(&failover.month)));
             }
         }
-        let known = match self.months().all(|month| month.unknown.is_empty()) {
-            true => "Price",
-            false => "Known prices",
+        let known = if self.months().all(|month| month.unknown.is_empty()) {
+            "Price"
+        } else {
+            "Known prices"
         };
         PageChart::new(
             "price-by-provider",

@@ -88,12 +88,13 @@ pub(super) fn name_recovery(
     let names = design.manifest.spec.dns.iter().filter(leads);
     let spec = &design.manifest.spec;
     let is_stopped = lost.services.stops_orchestrator(spec);
-    let times = names.map(
-        |dns| match is_stopped && spec.is_checked_by_orchestrator(dns) {
-            true => None,
-            false => lost_address_lifetime(design, dns, seed, name),
-        },
-    );
+    let times = names.map(|dns| {
+        if is_stopped && spec.is_checked_by_orchestrator(dns) {
+            None
+        } else {
+            lost_address_lifetime(design, dns, seed, name)
+        }
+    });
     let times: Option<Vec<RecoveryTimes>> = times.collect();
     times?.into_iter().max_by(|a, b| a.p90.total_cmp(&b.p90))
 }
@@ -124,9 +125,10 @@ fn lost_address_lifetime(
 fn cached_answer_lifetime(dns: &Dns, rng: &mut SeededRng) -> Span {
     let resolvers = ResolverSettings::default();
     let extends = rng.chance(resolvers.extending_share);
-    let ttl = match extends {
-        true => dns.ttl.0.max(resolvers.extended_ttl),
-        false => dns.ttl.0.max(resolvers.ttl_floor),
+    let ttl = if extends {
+        dns.ttl.0.max(resolvers.extended_ttl)
+    } else {
+        dns.ttl.0.max(resolvers.ttl_floor)
     };
     Span(rng.below(ttl.0.max(1)))
 }

@@ -65,10 +65,7 @@ pub(super) fn lost_etcd_data(
             // The leader has every write; the others lack what it sent last.
             let behind = median_one_way(design, &LostParts::default()) + FSYNC;
             let led = left as f64 / quorum.members as f64;
-            let writes = (0..LOSSES).map(|_| match rng.chance(led) {
-                true => Span::ZERO,
-                false => behind,
-            });
+            let writes = (0..LOSSES).map(|_| if rng.chance(led) { Span::ZERO } else { behind });
             (
                 RestoreSource::SurvivingDisk,
                 RecoveryTimes::of(writes.collect()),

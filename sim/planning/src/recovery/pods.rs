@@ -42,18 +42,18 @@ pub(super) fn detection_times(
         // The controller for nodes may be lost as well: another one takes over when its lease has
         // expired, and then waits the whole grace period for every node.
         let lost = rng.chance(controllers_lost);
-        let takeover = match lost {
-            true => {
-                let since = Span(rng.below(times.timers.leader_retry.0));
-                let retry = Span(rng.below(times.timers.leader_retry.0));
-                (times.timers.leader_lease - since) + retry
-            }
-            false => Span::ZERO,
+        let takeover = if lost {
+            let since = Span(rng.below(times.timers.leader_retry.0));
+            let retry = Span(rng.below(times.timers.leader_retry.0));
+            (times.timers.leader_lease - since) + retry
+        } else {
+            Span::ZERO
         };
         let renewed = (0..workers).map(|_| Span(rng.below(times.lease.0))).min();
-        let renewed = match lost {
-            true => Span::ZERO,
-            false => renewed.unwrap_or(Span::ZERO),
+        let renewed = if lost {
+            Span::ZERO
+        } else {
+            renewed.unwrap_or(Span::ZERO)
         };
         let look = Span(rng.below(times.timers.monitor.0));
         takeover + (times.timers.grace - renewed) + look + times.proxy_lag

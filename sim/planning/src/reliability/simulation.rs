@@ -69,9 +69,10 @@ pub fn simulate_all(
         let (mut since, mut whole) = (formula.holds(&world.failed).then_some(0.0), false);
         while let Some((now, fails)) = world.step(end) {
             // More failures end no outage, and a repair begins none.
-            let holds = match fails == since.is_some() {
-                true => fails,
-                false => formula.holds(&world.failed),
+            let holds = if fails == since.is_some() {
+                fails
+            } else {
+                formula.holds(&world.failed)
             };
             match (since, holds) {
                 (None, true) => {
@@ -133,9 +134,10 @@ impl<'a> EventSimulation<'a> {
 
     fn fail_later(&mut self, at: usize, now: f64) {
         let per_year = self.events[at].rate.per_year;
-        self.next[at] = match per_year > 0.0 {
-            true => now + exponential(YEAR_MINUTES / per_year, &mut self.stream),
-            false => f64::INFINITY,
+        self.next[at] = if per_year > 0.0 {
+            now + exponential(YEAR_MINUTES / per_year, &mut self.stream)
+        } else {
+            f64::INFINITY
         };
     }
 
@@ -205,9 +207,10 @@ fn simulate_outage(
         };
         // The exponential distribution has no memory, so the next failure may be drawn again at
         // every change.
-        let wait = match rate > 0.0 {
-            true => exponential(YEAR_MINUTES / rate, stream),
-            false => f64::INFINITY,
+        let wait = if rate > 0.0 {
+            exponential(YEAR_MINUTES / rate, stream)
+        } else {
+            f64::INFINITY
         };
         if now + wait < *repaired {
             now += wait;

@@ -135,9 +135,10 @@ impl PlanningReport {
         let is_survived = |kind: &DomainKind| !table.rows_of(|it| it >= *kind).iter().any(is_fatal);
         let fatal = table.domains.iter().filter(is_fatal);
         let fatal: Vec<String> = fatal.map(short_name).collect();
-        let mut details = vec![match fatal.is_empty() {
-            true => "No single failure causes a lasting outage.".to_owned(),
-            false => format!("Not survived: {}.", some_of(&fatal)),
+        let mut details = vec![if fatal.is_empty() {
+            "No single failure causes a lasting outage.".to_owned()
+        } else {
+            format!("Not survived: {}.", some_of(&fatal))
         }];
         let (figure, tone) = match kinds.into_iter().find(is_survived) {
             _ if table.whole.etcd.is_none() => {

@@ -94,9 +94,10 @@ impl PlanningReport {
             )
         }));
         let missing = missing_sentence(self.price.normal.missing().as_deref());
-        let unverified = match self.price.used.iter().all(|row| row.is_checked()) {
-            true => "",
-            false => " Some of the price data is unverified.",
+        let unverified = if self.price.used.iter().all(|row| row.is_checked()) {
+            ""
+        } else {
+            " Some of the price data is unverified."
         };
         rows.extend([
             ("Capacity", self.capacity.section().lead),

@@ -34,9 +34,10 @@ pub(super) fn expected_answers(
     // Without writes to etcd Kubernetes does not notice dead pods: their requests fail, and of each
     // workload on the way the share of living pods remains.
     let living = |share: u64, at: &usize| share / u64::from(all[*at].replicas.max(1));
-    let enough = match impact.has_quorum() {
-        true => 500_000,
-        false => on_the_way.iter().fold(500_000, living),
+    let enough = if impact.has_quorum() {
+        500_000
+    } else {
+        on_the_way.iter().fold(500_000, living)
     };
     (at_worst == at_best).then_some((at_worst, enough))
 }

@@ -79,9 +79,10 @@ pub(super) fn offers(
             .find(|it| it.name == site.provider);
         let kind = provider.expect("the manifest has every provider").kind;
         let (region, first) = (site.region.as_deref().unwrap_or_default(), offers.len());
-        let mut pools = match site.hosts.is_empty() {
-            true => machine_types::pools(kind, site, group, demand, data),
-            false => hosts::sizes(site, group),
+        let mut pools = if site.hosts.is_empty() {
+            machine_types::pools(kind, site, group, demand, data)
+        } else {
+            hosts::sizes(site, group)
         };
         pools.sort_by(|a, b| a.0.total_cmp(&b.0));
         for (price, pool) in pools {
@@ -152,9 +153,10 @@ fn add_other_prices(offer: &mut MachineOffer, data: &PlanningData) {
             data.other_price(kind, BilledItem::Disk, disk.disk_type.as_deref(), region),
             disk.gb,
         );
-        match disk.boot {
-            true => offer.price += price,
-            false => offer.gib_price = price / SAMPLE_GIB as f64,
+        if disk.boot {
+            offer.price += price
+        } else {
+            offer.gib_price = price / SAMPLE_GIB as f64
         }
     }
 }

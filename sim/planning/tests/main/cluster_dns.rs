@@ -18,10 +18,11 @@ fn names_are_answered_at_once_where_each_node_has_coredns() {
             let row = table.row_of(&design.domains[at]).unwrap();
             assert_eq!(row.impact.cluster_dns, Some(ImpactLevel::Unaffected));
             let until = row.recovery.cluster_dns.unwrap().p50;
-            match is_first && !on_each_node {
+            if is_first && !on_each_node {
                 // Its pods tolerate a lost node for 300 s.
-                true => assert!(until > 300.0, "{until} s"),
-                false => assert_eq!(until, 0.0, "{version} without {provider}"),
+                assert!(until > 300.0, "{until} s")
+            } else {
+                assert_eq!(until, 0.0, "{version} without {provider}")
             }
         }
     }

@@ -153,9 +153,10 @@ impl SimCloud {
         if *resource.id() != wanted.id || resource.fingerprint != print {
             return invalid("the token was used with other parameters".to_owned());
         }
-        let state = match resource.lives() {
-            true => resource.seen().state,
-            false => MachineState::Error,
+        let state = if resource.lives() {
+            resource.seen().state
+        } else {
+            MachineState::Error
         };
         Ok(Reply::Exists(ProviderResource {
             state,

@@ -178,9 +178,12 @@ impl SimAgent {
 
     fn current_avoidance(&self) -> SimAvoidance {
         let avoidance = self.agent.avoidance();
-        let machine = |address: &Ipv4Addr| match *address == self.address {
-            true => Some(self.machine),
-            false => self.peers.get(address).copied(),
+        let machine = |address: &Ipv4Addr| {
+            if *address == self.address {
+                Some(self.machine)
+            } else {
+                self.peers.get(address).copied()
+            }
         };
         SimAvoidance {
             provider: avoidance.provider.clone(),

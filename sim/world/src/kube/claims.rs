@@ -203,9 +203,10 @@ impl SimKube {
         let nodes = scheduler.nodes();
         let fitting = nodes.filter(|node| scheduler.fits(template, *node).is_ok());
         let machines: Vec<_> = fitting.map(|node| self.machines[node.0]).collect();
-        match machines.is_empty() {
-            true => Err(scheduler.explain(template).to_string()),
-            false => Ok(machines),
+        if machines.is_empty() {
+            Err(scheduler.explain(template).to_string())
+        } else {
+            Ok(machines)
         }
     }
 
@@ -230,9 +231,10 @@ impl SimKube {
             }];
             self.scheduler.add_template(template)
         };
-        let template = match required.is_empty() {
-            true => state.template,
-            false => *(state.local_templates.entry(required)).or_insert_with_key(with_affinity),
+        let template = if required.is_empty() {
+            state.template
+        } else {
+            *(state.local_templates.entry(required)).or_insert_with_key(with_affinity)
         };
         self.pod_mut(id).template = template;
     }

@@ -23,9 +23,10 @@ impl SimKube {
             let state = &self.workloads[at];
             let live: Vec<PodId> = state.pods.iter().filter(lives).copied().collect();
             let desired = state.spec.replicas as usize;
-            let counted = match self.outlasts_deletion(workload) {
-                true => state.pods.len(),
-                false => live.len(),
+            let counted = if self.outlasts_deletion(workload) {
+                state.pods.len()
+            } else {
+                live.len()
             };
             if counted < desired && !self.admits(g, workload) {
                 continue;

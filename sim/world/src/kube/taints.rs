@@ -72,9 +72,10 @@ impl SimKube {
             return;
         };
         let (workload, machine) = (pod.workload, pod.node.expect("taints are on nodes"));
-        match self.component_works(g, ElectedComponent::ControllerManager) {
-            true => self.evict(g, id, workload, machine),
-            false => g.after(Span::from_secs(1), KubeEvent::Untolerated { pod: id }),
+        if self.component_works(g, ElectedComponent::ControllerManager) {
+            self.evict(g, id, workload, machine)
+        } else {
+            g.after(Span::from_secs(1), KubeEvent::Untolerated { pod: id })
         }
     }
 }

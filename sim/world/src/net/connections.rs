@@ -44,9 +44,10 @@ impl SimNet {
     #[must_use]
     pub fn loss_permille(&self, from: EndpointId, to: EndpointId) -> u32 {
         let (from, to) = (usize::from(from), usize::from(to));
-        match self.faults.cut(from, to) {
-            true => 1_000,
-            false => self.faults.loss(from, to, SMALL_PACKET),
+        if self.faults.cut(from, to) {
+            1_000
+        } else {
+            self.faults.loss(from, to, SMALL_PACKET)
         }
     }
 
@@ -58,9 +59,10 @@ impl SimNet {
         from: EndpointId,
         to: EndpointId,
     ) -> Option<Span> {
-        match self.is_lossy() {
-            true => self.ping(now, (from, to), false),
-            false => self.round_trip(now, from, to),
+        if self.is_lossy() {
+            self.ping(now, (from, to), false)
+        } else {
+            self.round_trip(now, from, to)
         }
     }
 
@@ -72,9 +74,10 @@ impl SimNet {
         from: EndpointId,
         to: EndpointId,
     ) -> Option<Span> {
-        match self.is_lossy() {
-            true => Some(self.lossy_path(now, [(from, to)], 0)?.round_trip),
-            false => self.round_trip(now, from, to),
+        if self.is_lossy() {
+            Some(self.lossy_path(now, [(from, to)], 0)?.round_trip)
+        } else {
+            self.round_trip(now, from, to)
         }
     }
 

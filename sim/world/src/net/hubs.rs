@@ -29,9 +29,10 @@ impl SimNet {
 
     /// Says whether the machine of an endpoint runs.
     pub fn set_forwarding(&mut self, endpoint: EndpointId, runs: bool) {
-        match runs {
-            true => self.hubs.stopped.remove(&endpoint),
-            false => self.hubs.stopped.insert(endpoint),
+        if runs {
+            self.hubs.stopped.remove(&endpoint)
+        } else {
+            self.hubs.stopped.insert(endpoint)
         };
     }
 

@@ -31,9 +31,10 @@ impl PodQueue {
         if waits.0 / turn.0.max(1) >= BACKLOG {
             return None;
         }
-        let taken = match turn < WORK {
-            true => Span(work.0 * turn.0 / WORK.0),
-            false => work,
+        let taken = if turn < WORK {
+            Span(work.0 * turn.0 / WORK.0)
+        } else {
+            work
         };
         self.free_at = now + waits + taken;
         Some(waits)

@@ -126,9 +126,10 @@ impl SimStorage {
 
     /// Ceph takes none while its monitors have no quorum.
     pub(super) fn takes_orders(&self) -> Result<(), &'static str> {
-        match self.has_ceph() && !self.ceph.has_quorum() {
-            true => Err("Ceph's monitors have no quorum"),
-            false => Ok(()),
+        if self.has_ceph() && !self.ceph.has_quorum() {
+            Err("Ceph's monitors have no quorum")
+        } else {
+            Ok(())
         }
     }
 

@@ -109,9 +109,10 @@ impl Monitors {
         let monitor = self.members[at];
         let node = &nodes[monitor.node];
         let lasts = |since: Option<Time>, span| since.is_some_and(|since| now.since(since) >= span);
-        let timeout = match node.condition.is_registered {
-            true => FAILOVER,
-            false => MOVE,
+        let timeout = if node.condition.is_registered {
+            FAILOVER
+        } else {
+            MOVE
         };
         lasts(monitor.out_since, timeout) || lasts(node.evacuated_since, MOVE)
     }

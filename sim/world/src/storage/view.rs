@@ -86,9 +86,10 @@ impl SimStorage {
         let copy = |at: usize| {
             let id = &self.nodes[at].spec.id;
             let mut named = self.nodes.iter().filter(|(_, node)| node.spec.id == *id);
-            match named.any(|(_, node)| env.node(node.spec.machine).is_ready) {
-                true => (at, VolumeReplicaState::Good),
-                false => (at, VolumeReplicaState::Unknown),
+            if named.any(|(_, node)| env.node(node.spec.machine).is_ready) {
+                (at, VolumeReplicaState::Good)
+            } else {
+                (at, VolumeReplicaState::Unknown)
             }
         };
         self.by_machine(set.nodes().map(copy))
@@ -162,9 +163,10 @@ impl SimStorage {
         let monitors = &self.ceph.monitors;
         let copies = monitors.members.iter().map(|monitor| {
             let is_ready = env.node(self.nodes[monitor.node].spec.machine).is_ready;
-            match is_ready && monitor.out_since.is_none() {
-                true => (monitor.node, VolumeReplicaState::Good),
-                false => (monitor.node, VolumeReplicaState::Unknown),
+            if is_ready && monitor.out_since.is_none() {
+                (monitor.node, VolumeReplicaState::Good)
+            } else {
+                (monitor.node, VolumeReplicaState::Unknown)
             }
         });
         VolumeView {
@@ -196,9 +198,10 @@ impl SimStorage {
     /// Why something on a node that is evacuated cannot leave it.
     fn keeps(&self, node: usize) -> Option<String> {
         let mut sets = all_sets(&self.volumes, &self.ceph);
-        let why = match sets.any(|set| set.lacks_a_node && set.nodes().any(|at| at == node)) {
-            true => Some("no other node can take a replica"),
-            false => self.ceph.monitors.can_leave(&self.nodes, node).err(),
+        let why = if sets.any(|set| set.lacks_a_node && set.nodes().any(|at| at == node)) {
+            Some("no other node can take a replica")
+        } else {
+            self.ceph.monitors.can_leave(&self.nodes, node).err()
         };
         why.map(str::to_owned)
     }
@@ -206,9 +209,10 @@ impl SimStorage {
     /// Why there are too few disks for a new volume.
     fn lacks_disks(&self) -> Option<String> {
         let pool = self.pool?;
-        let needed = match self.has_ceph() {
-            true => min_size(pool.replicas),
-            false => 1,
+        let needed = if self.has_ceph() {
+            min_size(pool.replicas)
+        } else {
+            1
         };
         let nodes = self.nodes.iter().map(|(_, node)| node);
         let disks = nodes.filter(|it| it.is_listed && it.works() && it.spec.room != Some(0));

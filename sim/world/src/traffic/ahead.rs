@@ -94,9 +94,10 @@ impl SimTraffic {
         clients.ahead.pause = clients.ahead.pause.saturating_sub(1);
         let is_calm =
             clients.ahead.pause == 0 && !self.front_end.polling && !clients.stats.awaits_success();
-        match is_calm && clients.settings.may_take_clear_ways() {
-            true => self.take_clear_ways(env, population, at),
-            false => at,
+        if is_calm && clients.settings.may_take_clear_ways() {
+            self.take_clear_ways(env, population, at)
+        } else {
+            at
         }
     }
 

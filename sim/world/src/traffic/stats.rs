@@ -181,9 +181,10 @@ impl RequestStats {
         let took_us = (end.since(start).0 / 1_000).max(1);
         self.latency_parts.record(start, took_us);
         self.second(start).ok += 1;
-        match self.awaits_success() {
-            true => self.take_awaited_success(start, end),
-            false => ServiceChange::Same,
+        if self.awaits_success() {
+            self.take_awaited_success(start, end)
+        } else {
+            ServiceChange::Same
         }
     }
 

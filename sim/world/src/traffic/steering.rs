@@ -43,9 +43,10 @@ impl BackendSteering {
             reserved => {
                 let turns = (0..1_000 * usable.len().div_ceil(100)).map(|turn| {
                     let kept = turn * reserved / 1_000;
-                    match (turn + 1) * reserved / 1_000 > kept {
-                        true => local[kept % local.len()],
-                        false => usable[(turn - kept) % usable.len()],
+                    if (turn + 1) * reserved / 1_000 > kept {
+                        local[kept % local.len()]
+                    } else {
+                        usable[(turn - kept) % usable.len()]
                     }
                 });
                 turns.collect()

@@ -30,12 +30,11 @@ impl SharedState {
     pub(super) fn strand_kubelets(&mut self, server: EndpointId) {
         let servers = self.api_servers.len() as u64;
         for node in self.endpoints() {
-            let connected = match self.api_servers.contains(&node) {
-                true => node == server,
-                false => {
-                    let both = u64::from(node) << 16 | u64::from(server);
-                    self.seed.stream_of(both, "API connection").below(servers) == 0
-                }
+            let connected = if self.api_servers.contains(&node) {
+                node == server
+            } else {
+                let both = u64::from(node) << 16 | u64::from(server);
+                self.seed.stream_of(both, "API connection").below(servers) == 0
             };
             if connected && self.machine(node).is_some() {
                 self.machine_mut(node).hangs_on = Some(server);

@@ -75,9 +75,10 @@ impl DnsRecords {
         let mut entries = spec.dns.iter().filter(|dns| {
             dns.provider == resource.provider && dns.full_names().any(|known| known == name)
         });
-        match entries.any(|dns| spec.is_checked_by_orchestrator(dns)) {
-            true => self.checked_by_orchestrator.insert(record),
-            false => self.checked_by_orchestrator.remove(&record),
+        if entries.any(|dns| spec.is_checked_by_orchestrator(dns)) {
+            self.checked_by_orchestrator.insert(record)
+        } else {
+            self.checked_by_orchestrator.remove(&record)
         };
         self.records.insert(resource.id.clone(), record).is_none()
     }

@@ -87,9 +87,12 @@ impl FaultPlan {
     pub(super) fn label(self, has_hit: &[bool]) -> Option<String> {
         let machines = self.machines.into_iter().zip(has_hit);
         let hit: Vec<String> = machines.filter(|it| *it.1).map(|it| it.0).collect();
-        has_hit.contains(&true).then(|| match hit.is_empty() {
-            true => self.text,
-            false => format!("{}: {}", hit.join(", "), self.text),
+        has_hit.contains(&true).then(|| {
+            if hit.is_empty() {
+                self.text
+            } else {
+                format!("{}: {}", hit.join(", "), self.text)
+            }
         })
     }
 }

@@ -34,9 +34,10 @@ impl Interruption {
 
     /// For the timeline.
     pub(super) fn text(self) -> String {
-        let what = match self.reboots {
-            true => "a node will reboot",
-            false => "the orchestrator will crash",
+        let what = if self.reboots {
+            "a node will reboot"
+        } else {
+            "the orchestrator will crash"
         };
         format!("{what} before change {} of the node procedures", self.step)
     }

@@ -60,9 +60,10 @@ impl SimLoadBalancers {
     ) -> Vec<ForwardChange> {
         let (mut all, mut changes) = (Vec::new(), Vec::new());
         for forward in forwards(resource) {
-            let kind = match forward.api {
-                true => LbKind::Api,
-                false => LbKind::Ingress,
+            let kind = if forward.api {
+                LbKind::Api
+            } else {
+                LbKind::Ingress
             };
             let backends = forward.backends.iter();
             let backends: Vec<_> = backends.map(|it| shared.find(&it.machine)).collect();
@@ -89,11 +90,11 @@ impl SimLoadBalancers {
         machines: BTreeSet<EndpointId>,
         provider: Option<String>,
     ) {
-        match machines.is_empty() {
-            true => self.avoided.remove(&agent),
-            false => self
-                .avoided
-                .insert(agent, AvoidedMachines { machines, provider }),
+        if machines.is_empty() {
+            self.avoided.remove(&agent)
+        } else {
+            self.avoided
+                .insert(agent, AvoidedMachines { machines, provider })
         };
     }
 
@@ -113,9 +114,10 @@ impl SimLoadBalancers {
         let listeners = forwards(&balancer.resource).iter().zip(&balancer.backends);
         let all = listeners.map(|(forward, backends)| {
             let backends = || backends.iter().flatten().copied();
-            let is_bypassed = |at: &EndpointId| match forward.api {
-                true => !is_avoided(own) && is_avoided(*at),
-                false => {
+            let is_bypassed = |at: &EndpointId| {
+                if forward.api {
+                    !is_avoided(own) && is_avoided(*at)
+                } else {
                     forward.steering.follows_agent
                         && bypasses_backend(own, *at, is_avoided, is_at_avoided)
                 }

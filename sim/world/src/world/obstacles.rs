@@ -18,9 +18,12 @@ use std::collections::{BTreeMap, BTreeSet};
 impl WorldView<'_> {
     /// The machines that are off, paused, gone, or cut off by an outage of their provider.
     pub(super) fn lost_machines(&self) -> BTreeSet<EndpointId> {
-        let is_lost = |endpoint: &EndpointId| match self.shared.runs(*endpoint) {
-            true => self.is_in_outage(*endpoint),
-            false => self.shared.machine(*endpoint).is_some(),
+        let is_lost = |endpoint: &EndpointId| {
+            if self.shared.runs(*endpoint) {
+                self.is_in_outage(*endpoint)
+            } else {
+                self.shared.machine(*endpoint).is_some()
+            }
         };
         self.shared.endpoints().filter(is_lost).collect()
     }

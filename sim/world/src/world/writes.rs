@@ -75,9 +75,10 @@ impl ApiWrites {
         member: MemberId,
         ok: bool,
     ) -> Option<RequestId> {
-        let wait = match ok && !shared.machine_faults.is_empty() {
-            true => shared.apply_write(shared.machine_of(member)),
-            false => Span::ZERO,
+        let wait = if ok && !shared.machine_faults.is_empty() {
+            shared.apply_write(shared.machine_of(member))
+        } else {
+            Span::ZERO
         };
         let at = self.open.binary_search_by_key(&write, |(write, _)| *write);
         let (_, request) = self.open.remove(at.ok()?)?;

@@ -60,9 +60,10 @@ impl S3Bucket {
             .connect_timeout(CONNECT_TIMEOUT)
             .build()
             .map_err(|error| unanswered("the TLS client cannot start", error))?;
-        let prefix = match place.prefix.is_empty() {
-            true => String::new(),
-            false => format!("{}/", place.prefix),
+        let prefix = if place.prefix.is_empty() {
+            String::new()
+        } else {
+            format!("{}/", place.prefix)
         };
         Ok(Self {
             client,

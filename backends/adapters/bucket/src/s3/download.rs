@@ -38,9 +38,10 @@ impl<'a> ObjectDownload<'a> {
         }
         let body = text(key, response).await.unwrap_or_default();
         // The bucket itself may be missing.
-        match status == StatusCode::NOT_FOUND && code(&body).as_deref() != Some("NoSuchBucket") {
-            true => Ok(None),
-            false => Err(refusal(key, status.as_u16(), &body)),
+        if status == StatusCode::NOT_FOUND && code(&body).as_deref() != Some("NoSuchBucket") {
+            Ok(None)
+        } else {
+            Err(refusal(key, status.as_u16(), &body))
         }
     }
 

@@ -40,10 +40,12 @@ async fn answer(
     let (path, query) = (uri.path().to_owned(), uri.query().unwrap_or_default());
     server.requests.push(format!("{verb} {path}"));
     let creates = headers.contains_key("if-none-match");
-    let signed = match creates {
-        true => "X-Amz-SignedHeaders=content-md5%3Bhost%3Bif-none-match",
-        false if headers.contains_key("content-md5") => "X-Amz-SignedHeaders=content-md5%3Bhost",
-        false => "X-Amz-SignedHeaders=host&",
+    let signed = if creates {
+        "X-Amz-SignedHeaders=content-md5%3Bhost%3Bif-none-match"
+    } else if headers.contains_key("content-md5") {
+        "X-Amz-SignedHeaders=content-md5%3Bhost"
+    } else {
+        "X-Amz-SignedHeaders=host&"
     };
     if !query.contains("X-Amz-Signature=") || !query.contains(signed) {
         return refused(Status::FORBIDDEN, "SignatureDoesNotMatch");

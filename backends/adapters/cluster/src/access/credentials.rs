@@ -203,9 +203,12 @@ pub(super) mod tests {
 
     #[test]
     fn credentials_error_names_only_the_wrong_part() {
-        let other_kind = |text: &str| match text.contains("PRIVATE") {
-            true => pem("CERTIFICATE", "CA"),
-            false => pem("PRIVATE KEY", "KEY"),
+        let other_kind = |text: &str| {
+            if text.contains("PRIVATE") {
+                pem("CERTIFICATE", "CA")
+            } else {
+                pem("PRIVATE KEY", "KEY")
+            }
         };
         for (at, (name, right)) in all().into_iter().enumerate() {
             let long = right.repeat(MAX_BYTES / right.len());

@@ -75,9 +75,10 @@ impl ObjectClient {
         let version = id.api_version.rsplit('/').next().unwrap_or_default();
         let gvk = GroupVersionKind::gvk(id.group(), version, &id.kind);
         let resource = ApiResource::from_gvk_with_plural(&gvk, &plural);
-        Ok(match namespaced {
-            true => Api::namespaced_with(self.client.clone(), &id.namespace, &resource),
-            false => Api::all_with(self.client.clone(), &resource),
+        Ok(if namespaced {
+            Api::namespaced_with(self.client.clone(), &id.namespace, &resource)
+        } else {
+            Api::all_with(self.client.clone(), &resource)
         })
     }
 

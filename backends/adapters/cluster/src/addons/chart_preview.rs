@@ -146,9 +146,10 @@ impl<R: JobRunner> ClusterAccess<R> {
         };
         let rendering = async {
             // Helm refuses even a dry run of an upgrade while the last revision is pending.
-            match !history.installs && history.live.last().is_some_and(Revision::is_pending) {
-                true => RenderedChart::template(&helm, &["--is-upgrade", "--dry-run=server"]).await,
-                false => RenderedChart::dry_run(&helm, history).await,
+            if !history.installs && history.live.last().is_some_and(Revision::is_pending) {
+                RenderedChart::template(&helm, &["--is-upgrade", "--dry-run=server"]).await
+            } else {
+                RenderedChart::dry_run(&helm, history).await
             }
         };
         let chart = timeout(DRY_RUN_TIMEOUT, rendering)

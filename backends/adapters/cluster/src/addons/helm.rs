@@ -30,9 +30,10 @@ pub async fn check_helm() -> Result<(), ApiError> {
     let version = output(Command::new("helm").args(["version", "--short"])).await?;
     let parts = version.trim_start_matches('v').split(['.', '+']);
     let numbers: Vec<u32> = parts.take(2).filter_map(|it| it.parse().ok()).collect();
-    match numbers.len() == 2 && numbers[..] < OLDEST[..] {
-        true => Err(invalid(format!("Helm {} is too old", version.trim()))),
-        false => Ok(()),
+    if numbers.len() == 2 && numbers[..] < OLDEST[..] {
+        Err(invalid(format!("Helm {} is too old", version.trim())))
+    } else {
+        Ok(())
     }
 }
 
@@ -62,9 +63,10 @@ async fn output_within(limit: Duration, command: &mut Command) -> Result<String,
         "etcdserver: ",
         "https://127.0.0.1:",
     ];
-    let class = match passing.iter().any(|it| why.contains(it)) {
-        true => ErrorClass::Retryable,
-        false => ErrorClass::Invalid,
+    let class = if passing.iter().any(|it| why.contains(it)) {
+        ErrorClass::Retryable
+    } else {
+        ErrorClass::Invalid
     };
     Err(ApiError::new(class, format!("Helm: {why}")))
 }
@@ -101,9 +103,10 @@ impl HelmRelease {
     pub(super) async fn release(&self, installs: bool, flags: &[&str]) -> Result<Value, ApiError> {
         // After a failed installation, `upgrade --install` would skip the install hooks. `--replace` reuses the name,
         // and adopts the objects of the earlier attempt.
-        let command = match installs {
-            true => ["install", "--replace", "--output=json"],
-            false => ["upgrade", "--reset-values", "--output=json"],
+        let command = if installs {
+            ["install", "--replace", "--output=json"]
+        } else {
+            ["upgrade", "--reset-values", "--output=json"]
         };
         let text = self.run(&[&command, flags].concat()).await?;
         let line = text.lines().rfind(|line| line.starts_with('{'));

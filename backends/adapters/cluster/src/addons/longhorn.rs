@@ -40,9 +40,10 @@ pub(super) fn settings(
 ) -> Result<Vec<Value>, ApiError> {
     // Unless the copies only have to be on different nodes, two must not be in the same zone.
     let zones = spread == Domain::Node;
-    let on_lost_node = match keeps_pods {
-        true => "do-nothing",
-        false => "delete-both-statefulset-and-deployment-pod",
+    let on_lost_node = if keeps_pods {
+        "do-nothing"
+    } else {
+        "delete-both-statefulset-and-deployment-pod"
     };
     let mut own = vec![
         ("node-down-pod-deletion-policy", on_lost_node.to_owned()),

@@ -86,9 +86,10 @@ pub(super) fn parse_documents(what: &str, text: &str) -> Result<Vec<Value>, ApiE
     };
     let parsed = yaml::parse(text.as_bytes());
     if let Some(first) = parsed.diagnostics.first() {
-        let message = match is_in_secret(text, first.span.start) {
-            true => first.finding.code,
-            false => &first.finding.message,
+        let message = if is_in_secret(text, first.span.start) {
+            first.finding.code
+        } else {
+            &first.finding.message
         };
         return Err(wrong(first.span.line, message));
     }

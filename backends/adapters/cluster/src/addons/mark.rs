@@ -18,9 +18,10 @@ const REVISION_ANNOTATION: &str = "quorate.dev/revision";
 /// The revision of Quorate's objects for a release. Raise it when existing clusters need other objects for
 /// the same spec.
 fn revision(release: &str) -> u32 {
-    match release.starts_with(image(StorageEngine::RookCeph)) {
-        true => 2,
-        false => 1,
+    if release.starts_with(image(StorageEngine::RookCeph)) {
+        2
+    } else {
+        1
     }
 }
 

@@ -140,9 +140,12 @@ pub(super) fn by_status(id: &ObjectId, object: &Value) -> Readiness {
         let reason = condition(object, name).and_then(|it| it["reason"].as_str());
         reason.map(|it| format!(" ({it})")).unwrap_or_default()
     };
-    let needs = |name: &str| match holds(object, name) {
-        true => Readiness::Ready,
-        false => Readiness::Waiting(format!("is not {}{}", name.to_lowercase(), reason(name))),
+    let needs = |name: &str| {
+        if holds(object, name) {
+            Readiness::Ready
+        } else {
+            Readiness::Waiting(format!("is not {}{}", name.to_lowercase(), reason(name)))
+        }
     };
     let phase = text(&object["status"]["phase"]);
     match (id.group(), &*id.kind) {
@@ -193,9 +196,10 @@ fn rollout(kind: &str, object: &Value) -> Readiness {
         ),
     };
     let strategy = &object["spec"]["updateStrategy"];
-    let may_be_old = match strategy["type"] == "OnDelete" {
-        true => wanted,
-        false => strategy["rollingUpdate"]["partition"].as_i64().unwrap_or(0),
+    let may_be_old = if strategy["type"] == "OnDelete" {
+        wanted
+    } else {
+        strategy["rollingUpdate"]["partition"].as_i64().unwrap_or(0)
     };
     if ready < wanted {
         Readiness::Waiting(format!("has {ready} of {wanted} pods ready"))

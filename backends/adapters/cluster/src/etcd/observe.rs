@@ -54,9 +54,10 @@ impl<R: JobRunner> ClusterAccess<R> {
 
     /// The same with the data of the cluster, and with its pods if the call asks for them.
     pub(crate) async fn observe_with_data(&self, call: &Call) -> Result<ClusterView, ApiError> {
-        let scope = match call.reads_pods() {
-            true => Scope::WithPods,
-            false => Scope::WithData,
+        let scope = if call.reads_pods() {
+            Scope::WithPods
+        } else {
+            Scope::WithData
         };
         self.observe_in(call, scope).await
     }

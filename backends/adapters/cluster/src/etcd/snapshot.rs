@@ -134,9 +134,10 @@ impl<R: JobRunner> ClusterAccess<R> {
     /// Notes an attempt to change a member, and returns which one it is.
     pub(super) fn attempt(&self, verb: Verb, member: u64) -> ChangeAttempt {
         let mut tried = self.tried.lock().unwrap_or_else(PoisonError::into_inner);
-        match tried.insert((verb, member)) {
-            true => ChangeAttempt::First,
-            false => ChangeAttempt::Again,
+        if tried.insert((verb, member)) {
+            ChangeAttempt::First
+        } else {
+            ChangeAttempt::Again
         }
     }
 

@@ -250,11 +250,12 @@ pub fn check_keys(
         return Err(UnreadableSecrets::NoEncryption);
     }
     let missing = missing(&needed, keys.map(|keys| &keys.0));
-    match missing.is_empty() {
-        true => Ok(()),
-        false => Err(UnreadableSecrets::MissingKeys(
+    if missing.is_empty() {
+        Ok(())
+    } else {
+        Err(UnreadableSecrets::MissingKeys(
             missing.iter().map(ToString::to_string).collect(),
-        )),
+        ))
     }
 }
 

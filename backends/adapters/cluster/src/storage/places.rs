@@ -68,9 +68,10 @@ impl<'a> Places<'a> {
     ) -> Vec<VolumeReplicaView> {
         let mut best = BTreeMap::new();
         for (name, state) in on_nodes {
-            let state = match self.is_ready(name) {
-                true => state,
-                false => VolumeReplicaState::Unknown,
+            let state = if self.is_ready(name) {
+                state
+            } else {
+                VolumeReplicaState::Unknown
             };
             let foreign = || ResourceId::new(format!("{}/node-{name}/0", self.cluster));
             let machine = self.machine(name).unwrap_or_else(foreign);

@@ -148,9 +148,10 @@ impl ApiRequests {
         let response = with_timeout(self.time_left(), mutates, self.client.request_text(request));
         response.await.map_err(|error| {
             // Longhorn's webhook refuses with various codes what its controllers have not prepared yet.
-            match error.detail.contains("admission webhook") {
-                true => ApiError::new(ErrorClass::Busy, error.detail),
-                false => error,
+            if error.detail.contains("admission webhook") {
+                ApiError::new(ErrorClass::Busy, error.detail)
+            } else {
+                error
             }
         })
     }

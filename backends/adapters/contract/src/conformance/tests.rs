@@ -145,9 +145,10 @@ impl MemoryProvider {
             && flaw != ProviderFlaw::MakesTwice
         {
             let mine = there.owner == self.owner || flaw == ProviderFlaw::TakesStrangers;
-            return match mine {
-                true => Ok(Reply::Exists(there.observed.clone())),
-                false => error(ErrorClass::Exists),
+            return if mine {
+                Ok(Reply::Exists(there.observed.clone()))
+            } else {
+                error(ErrorClass::Exists)
             };
         }
         let resource = call.resource.as_ref().unwrap();

@@ -71,9 +71,10 @@ async fn serve(
     let path = uri.path();
     if path == "/t-1/oauth2/v2.0/token" {
         let right = String::from_utf8_lossy(&body).contains(&format!("client_secret={SECRET}"));
-        return match right {
-            true => answer(200, json!({"access_token": "token-1", "expires_in": 3_599})),
-            false => answer(401, json!({"error": "invalid_client"})),
+        return if right {
+            answer(200, json!({"access_token": "token-1", "expires_in": 3_599}))
+        } else {
+            answer(401, json!({"error": "invalid_client"}))
         };
     }
     let header = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());

@@ -33,9 +33,10 @@ impl DigitalOceanModel {
         let records: Vec<_> = self.records.iter().filter(named).cloned().collect();
         let (shown, number, pages) = page(&records, request);
         let next = format!("https://api.digitalocean.com{RECORDS}?page={}", number + 1);
-        let links = match number < pages {
-            true => json!({"pages": {"next": next}}),
-            false => json!({}),
+        let links = if number < pages {
+            json!({"pages": {"next": next}})
+        } else {
+            json!({})
         };
         FakeReaction::json(200, &json!({"domain_records": shown, "links": links}))
     }
@@ -143,9 +144,10 @@ async fn recorded_records_of_digitalocean_are_read() {
     };
     let recorded = folder.join("recorded");
     let server = quorate_testing::fake_server::FakeHttpServer::start(move |request| {
-        let file = match request.path.ends_with("/records") {
-            true => "_v2_domains_testdomain_records.json",
-            false => "_v2_domains_testdomain.json",
+        let file = if request.path.ends_with("/records") {
+            "_v2_domains_testdomain_records.json"
+        } else {
+            "_v2_domains_testdomain.json"
         };
         FakeReaction::json(200, &read(&recorded.join(file)))
     });

@@ -133,9 +133,10 @@ pub(crate) fn hosts_lines(
     if name.parse::<IpAddr>().is_ok() {
         return String::new();
     }
-    let names = match name == internal {
-        true => name.to_owned(),
-        false => format!("{name} {internal}"),
+    let names = if name == internal {
+        name.to_owned()
+    } else {
+        format!("{name} {internal}")
     };
     let lines = own_first(machine, servers).map(|backend| format!("{} {names}", backend.address));
     lines.collect::<Vec<_>>().join("\n")

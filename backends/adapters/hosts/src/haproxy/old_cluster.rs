@@ -46,9 +46,10 @@ pub(super) fn resolvers(text: &mut String, forwards: &[ForwardedPort]) {
 pub(super) fn route(text: &mut String, name: &str, forward: &ForwardedPort, old: &OldCluster) {
     let (role, port, target) = (&forward.role, forward.port, forward.target_port);
     let old_port = old.port.unwrap_or(port);
-    let number = match forward.sticky {
-        true => "src,crc32(1),mod(100)",
-        false => "rand(100)",
+    let number = if forward.sticky {
+        "src,crc32(1),mod(100)"
+    } else {
+        "rand(100)"
     };
     // If no server passes the HTTP check, the old cluster may still serve some requests.
     let last = old.health_path.as_ref().map_or("old", |_| "old_tcp");

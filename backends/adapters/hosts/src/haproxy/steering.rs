@@ -79,9 +79,10 @@ frontend rank
 /// Adds the rules of a frontend that choose among the backends of its port.
 pub(super) fn route(text: &mut String, port: &ForwardedPort) {
     let name = backend_name(port);
-    let (usable, condition) = match port.steering.follows_agent {
-        true => (format!("{name}_steered"), format!("if {AGENT_RESPONDS}")),
-        false => (name.clone(), "if".to_owned()),
+    let (usable, condition) = if port.steering.follows_agent {
+        (format!("{name}_steered"), format!("if {AGENT_RESPONDS}"))
+    } else {
+        (name.clone(), "if".to_owned())
     };
     if let Some(local) = port.local_backends() {
         // This is `LocalBackends::reserved_per_mille`. In HAProxy, a division by zero gives the largest integer.
@@ -126,9 +127,10 @@ pub(super) fn backends(text: &mut String, port: &ForwardedPort, kind: BackendKin
     // A retry reaches a backup only after all local servers are down, so one failed connection marks a server down.
     *text += &format!("    retries {}\n", local.addresses.len() + 3);
     for server in port.backends.iter().filter(|it| !is_last_resort(it)) {
-        let options = match local.addresses.contains(&server.address) {
-            true => " observe layer4 error-limit 1 on-error mark-down".to_owned(),
-            false => tracking(server, true),
+        let options = if local.addresses.contains(&server.address) {
+            " observe layer4 error-limit 1 on-error mark-down".to_owned()
+        } else {
+            tracking(server, true)
         };
         weighted_server(text, port, server, options);
     }

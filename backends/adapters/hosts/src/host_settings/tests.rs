@@ -89,9 +89,10 @@ impl MachineDirectory {
         }
         let output = Command::new("sh").args(["-c", &text]).output().unwrap();
         let shown = |bytes: &[u8]| String::from_utf8_lossy(bytes).replace(root, "");
-        match output.status.success() {
-            true => Ok(shown(&output.stdout)),
-            false => Err(shown(&output.stderr)),
+        if output.status.success() {
+            Ok(shown(&output.stdout))
+        } else {
+            Err(shown(&output.stderr))
         }
     }
 

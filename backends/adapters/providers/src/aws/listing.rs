@@ -154,9 +154,10 @@ impl AwsApi {
         query: &[(String, String)],
     ) -> Result<Vec<Value>, ApiError> {
         let known = self.memory.known().regions.clone();
-        let regions = match known.is_empty() {
-            true => self.read_regions().await?,
-            false => known,
+        let regions = if known.is_empty() {
+            self.read_regions().await?
+        } else {
+            known
         };
         if let Some(region) = self.only_region(of, query, &regions) {
             let mut found = self.list_in(&region, of, query).await?;

@@ -87,9 +87,10 @@ impl Memory {
         let mut known = self.known();
         let place = (region.to_owned(), of.path);
         let used = known.used.get(region);
-        match is_empty && used.is_none_or(|used| used.elapsed() > USED) {
-            true => known.unused.insert(place, Instant::now()),
-            false => known.unused.remove(&place),
+        if is_empty && used.is_none_or(|used| used.elapsed() > USED) {
+            known.unused.insert(place, Instant::now())
+        } else {
+            known.unused.remove(&place)
         };
     }
 
@@ -105,9 +106,10 @@ impl Memory {
             Some((region.clone(), *since))
         });
         let unused: BTreeMap<_, _> = unused.collect();
-        match unused.len() == regions.len() {
-            true => BTreeMap::new(),
-            false => unused,
+        if unused.len() == regions.len() {
+            BTreeMap::new()
+        } else {
+            unused
         }
     }
 

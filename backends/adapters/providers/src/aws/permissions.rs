@@ -245,9 +245,10 @@ mod tests {
         });
         let entries = permissions_of(&wanted);
         let entries = entries.iter().map(|it| {
-            let (list, name) = match it.peer.contains(':') {
-                true => ("ipv6Ranges", "cidrIpv6"),
-                false => ("ipRanges", "cidrIp"),
+            let (list, name) = if it.peer.contains(':') {
+                ("ipv6Ranges", "cidrIpv6")
+            } else {
+                ("ipRanges", "cidrIp")
             };
             let (first, last) = (it.ports.0.to_string(), it.ports.1.to_string());
             json!({"ipProtocol": it.protocol, "fromPort": first, "toPort": last,

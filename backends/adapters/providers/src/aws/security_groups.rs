@@ -225,12 +225,11 @@ impl AwsApi {
         let tag = Parameters::default()
             .with("ResourceId.1", &instance.id)
             .with("Tag.1.Key", label);
-        match member {
-            true => {
-                let tag = tag.with("Tag.1.Value", "yes");
-                self.clients.change(region, "CreateTags", &tag).await
-            }
-            false => self.clients.change(region, "DeleteTags", &tag).await,
+        if member {
+            let tag = tag.with("Tag.1.Value", "yes");
+            self.clients.change(region, "CreateTags", &tag).await
+        } else {
+            self.clients.change(region, "DeleteTags", &tag).await
         }
     }
 
@@ -253,9 +252,10 @@ impl AwsApi {
             .iter()
             .map(|it| it.group_id.as_str())
             .collect();
-        let changed = match member {
-            true => ids.insert(group),
-            false => ids.remove(group),
+        let changed = if member {
+            ids.insert(group)
+        } else {
+            ids.remove(group)
         };
         if !changed || ids.is_empty() {
             return Ok(());

@@ -31,9 +31,10 @@ fn refusal(code: &str) -> FakeReaction {
 #[tokio::test]
 async fn a_gateway_is_deleted_if_it_is_detached_already() {
     let fake = FakeHttpServer::start(|request: &ReceivedRequest| {
-        match request.text.contains("Action=DetachInternetGateway") {
-            true => refusal("Gateway.NotAttached"),
-            false => answer(200, "<return>true</return><vpcSet/>"),
+        if request.text.contains("Action=DetachInternetGateway") {
+            refusal("Gateway.NotAttached")
+        } else {
+            answer(200, "<return>true</return><vpcSet/>")
         }
     })
     .await;

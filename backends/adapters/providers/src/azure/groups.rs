@@ -167,9 +167,10 @@ pub(super) async fn delete(cloud: &AzureAdapter, group: &CloudObject) -> Result<
         if ours && !kind.eq_ignore_ascii_case("Microsoft.Compute/virtualMachines") {
             continue;
         }
-        let why = match ours {
-            true => "which is still there",
-            false => "which this cluster did not create: move or delete it",
+        let why = if ours {
+            "which is still there"
+        } else {
+            "which this cluster did not create: move or delete it"
         };
         let detail = format!(
             "the resource group {} has {what} ({kind}), {why}",

@@ -116,9 +116,10 @@ pub(super) fn request(
 
 /// The disks of a new machine, which get the machine's tags. Azure's GB are GiB.
 fn storage(order: &MachineOrder<'_>, image: &Value) -> Value {
-    let class = match azure_has_premium_disks(order.machine_type) {
-        true => "Premium_LRS",
-        false => "StandardSSD_LRS",
+    let class = if azure_has_premium_disks(order.machine_type) {
+        "Premium_LRS"
+    } else {
+        "StandardSSD_LRS"
     };
     let mut managed = json!({"storageAccountType": class});
     if let Some(key) = order.disk_key {

@@ -77,9 +77,10 @@ pub(super) async fn create(
         return Err(ApiError::new(ErrorClass::Exists, detail));
     }
     let if_missing = [("if-none-match", "*")];
-    let conditions = match *of == AzureApi::MACHINES {
-        true => &if_missing[..],
-        false => &[],
+    let conditions = if *of == AzureApi::MACHINES {
+        &if_missing[..]
+    } else {
+        &[]
     };
     let made = arm::change(api, Method::PUT, path, &body, conditions).await;
     if *of == AzureApi::MACHINES && made.as_ref().is_err_and(ends_creation) {

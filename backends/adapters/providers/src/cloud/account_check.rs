@@ -177,9 +177,10 @@ impl<V: VendorApi> AccountInventory<V> {
         let private = cidr.network().is_private() && cidr.broadcast().is_private();
         let others = self.networks.iter().filter(|(other, _)| **other != name);
         let others: Vec<Ipv4Net> = others.filter_map(|(_, range)| range.parse().ok()).collect();
-        let why = match private {
-            true => V::cidr_problem(cidr, &others)?,
-            false => "is not a private address range (RFC 1918)".to_owned(),
+        let why = if private {
+            V::cidr_problem(cidr, &others)?
+        } else {
+            "is not a private address range (RFC 1918)".to_owned()
         };
         let fix = "give the provider another `networkCidr`, within 10.0.0.0/8";
         Some(problem(format!("{id}: {cidr} {why}"), fix))
@@ -209,9 +210,10 @@ impl<V: VendorApi> AccountInventory<V> {
             let names: Vec<_> = types.iter().map(|it| it.name.as_str()).collect();
             let vendor = V::DIALECT.vendor;
             // Some vendors are asked only about the types of the manifest.
-            let fix = match names.is_empty() {
-                true => format!("use a type that {vendor} offers in {region}"),
-                false => format!("use one of {}", names.join(", ")),
+            let fix = if names.is_empty() {
+                format!("use a type that {vendor} offers in {region}")
+            } else {
+                format!("use one of {}", names.join(", "))
             };
             let what = format!("machine type {machine_type}: {vendor} has no such type");
             return Some(problem(what, fix));
@@ -231,9 +233,10 @@ impl<V: VendorApi> AccountInventory<V> {
             .filter(is_here)
             .map(|it| &*it.name)
             .collect();
-        let mut fix = match open.is_empty() {
-            true => "choose another type: no region offers this one now".to_owned(),
-            false => format!("choose another type, or one of {}", open.join(", ")),
+        let mut fix = if open.is_empty() {
+            "choose another type: no region offers this one now".to_owned()
+        } else {
+            format!("choose another type, or one of {}", open.join(", "))
         };
         if !here.is_empty() {
             fix = format!(

@@ -105,9 +105,10 @@ impl<'a> MachineOrder<'a> {
 
     /// Its zone; or one of those that are `open` to it, if only the plan has chosen the zone.
     pub(crate) fn open_zone(&self, kind: ProviderKind, open: &BTreeSet<String>) -> String {
-        match self.has_listed_zone() {
-            true => self.zone.to_owned(),
-            false => open_zone(kind, self.machine.resource, open),
+        if self.has_listed_zone() {
+            self.zone.to_owned()
+        } else {
+            open_zone(kind, self.machine.resource, open)
         }
     }
 

@@ -228,9 +228,10 @@ impl<V: VendorApi> CloudAdapter<V> {
             (Some(has), Some(needs)) => has == needs,
             _ => true,
         };
-        let wrong = match found.iter().filter(|image| image.ready).any(fits) {
-            true => return Ok(None),
-            false => for_type.unwrap_or("any"),
+        let wrong = if found.iter().filter(|image| image.ready).any(fits) {
+            return Ok(None);
+        } else {
+            for_type.unwrap_or("any")
         };
         let what =
             format!("{named}: not available for the architecture of the machine type, {wrong}");

@@ -88,9 +88,10 @@ impl<V: VendorApi> CloudAdapter<V> {
             name: &object.name,
             labels: &all_labels,
         };
-        let rules = match object.is_of(&resource.spec) {
-            true => without_closed(rules, &V::rules(&object)?),
-            false => rules,
+        let rules = if object.is_of(&resource.spec) {
+            without_closed(rules, &V::rules(&object)?)
+        } else {
+            rules
         };
         let changes = V::firewall_changes(self, &object, wanted, &rules).await?;
         for change in &changes {

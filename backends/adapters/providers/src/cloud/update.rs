@@ -28,9 +28,10 @@ impl<V: VendorApi> CloudAdapter<V> {
                 }
                 _ => false,
             };
-            return match left {
-                true => self.create(call).await,
-                false => Err(not_found(id)),
+            return if left {
+                self.create(call).await
+            } else {
+                Err(not_found(id))
             };
         };
         let has_outdated_tags = self.outdated_tags(kind, &object).is_some();

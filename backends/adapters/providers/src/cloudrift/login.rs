@@ -43,13 +43,14 @@ pub(super) fn connect(
     };
     let text = instance.secret.as_ref().map_or("", Secret::reveal);
     let text = text.trim_start_matches('\u{feff}').trim();
-    let credentials: Credentials = match text.starts_with('{') {
+    let credentials: Credentials = if text.starts_with('{') {
         // The parser's message can quote the key.
-        true => serde_json::from_str(text).map_err(|_| malformed())?,
-        false => Credentials {
+        serde_json::from_str(text).map_err(|_| malformed())?
+    } else {
+        Credentials {
             token: text.to_owned(),
             teamid: None,
-        },
+        }
     };
     let token = credentials.token.trim();
     if token.is_empty() {

@@ -110,9 +110,10 @@ impl Offers {
                 "region {region}: CloudRift offers no dedicated public address there, and \
                  Quorate cannot use machines that share an address"
             ),
-            fix: match others.is_empty() {
-                true => "try again later, because no data center has one now".to_owned(),
-                false => format!("use one of {others}"),
+            fix: if others.is_empty() {
+                "try again later, because no data center has one now".to_owned()
+            } else {
+                format!("use one of {others}")
             },
         };
         self.shared_regions(machines)

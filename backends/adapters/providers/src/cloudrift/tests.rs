@@ -111,9 +111,10 @@ async fn a_machine_that_a_list_omits_is_looked_up_by_its_id() {
     let count = AtomicUsize::new(0);
     let server = FakeHttpServer::start(move |request| {
         let by_id = request.body["data"]["selector"]["ById"] == json!(["a"]);
-        match count.fetch_add(1, Ordering::Relaxed) == 0 || by_id {
-            true => listing(&json!([running()])),
-            false => listing(&json!([])),
+        if count.fetch_add(1, Ordering::Relaxed) == 0 || by_id {
+            listing(&json!([running()]))
+        } else {
+            listing(&json!([]))
         }
     })
     .await;

@@ -14,9 +14,10 @@ fn quoted(text: &str) -> String {
 fn ssh_rule(ssh: &OpenPort) -> String {
     let sources: Vec<_> = ssh.from.iter().map(ToString::to_string).collect();
     let rule = format!("tcp dport {} accept", ssh.port);
-    match sources.is_empty() {
-        true => rule,
-        false => format!("ip saddr {{ {} }} {rule}", sources.join(", ")),
+    if sources.is_empty() {
+        rule
+    } else {
+        format!("ip saddr {{ {} }} {rule}", sources.join(", "))
     }
 }
 

@@ -189,9 +189,10 @@ pub(super) fn vendor_rules(
         let port = rule.port.as_deref();
         let name = [Some(base_name.as_str()), Some(rule.protocol.as_str()), port];
         let name: Vec<_> = name.into_iter().flatten().collect();
-        let noted = match fourth.is_empty() {
-            true => String::new(),
-            false => sixth.iter().map(|peer| format!(" {peer}")).collect(),
+        let noted = if fourth.is_empty() {
+            String::new()
+        } else {
+            sixth.iter().map(|peer| format!(" {peer}")).collect()
         };
         // Without any, the vendor would let in everybody.
         let sources = if fourth.is_empty() { sixth } else { fourth };

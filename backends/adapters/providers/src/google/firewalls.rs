@@ -156,9 +156,10 @@ async fn put_part(
     match send(cloud, method, &path, &body).await {
         Err(error) if error.class == ErrorClass::Unknown => {
             let made: Option<Rule> = read(client_for(cloud, &path), &new.path()).await?;
-            match made.is_some_and(|made| rule_change(Some(&made), new).is_none()) {
-                true => Ok(None),
-                false => Err(error),
+            if made.is_some_and(|made| rule_change(Some(&made), new).is_none()) {
+                Ok(None)
+            } else {
+                Err(error)
             }
         }
         outcome => outcome.map(Some),

@@ -45,10 +45,11 @@ pub(super) async fn zone_with_gpus(
     gpus: &AttachedGpus,
 ) -> Result<String, ApiError> {
     let open = zones_with(cloud, order.region, order.machine_type, gpus).await?;
-    match open.is_empty() {
+    if open.is_empty() {
         // The vendor then refuses the creation, and says why.
-        true => zone_of(cloud, order).await,
-        false => Ok(order.open_zone(ProviderKind::Gcp, &open)),
+        zone_of(cloud, order).await
+    } else {
+        Ok(order.open_zone(ProviderKind::Gcp, &open))
     }
 }
 

@@ -48,9 +48,10 @@ pub(super) async fn images(
         return Ok(Vec::new());
     }
     let path = image_path(image);
-    let path = match path.starts_with("projects/") {
-        true => format!("/{path}"),
-        false => format!("/projects/{}/{path}", cloud.vendor().project),
+    let path = if path.starts_with("projects/") {
+        format!("/{path}")
+    } else {
+        format!("/projects/{}/{path}", cloud.vendor().project)
     };
     let found = read(&cloud.vendor().root, &path).await?;
     Ok(found.into_iter().map(offer).collect())

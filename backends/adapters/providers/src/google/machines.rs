@@ -180,9 +180,10 @@ pub(super) fn role_change(
     if items.contains(&tag) == member {
         return Ok(None);
     }
-    match member {
-        true => items.push(tag),
-        false => items.retain(|other| *other != tag),
+    if member {
+        items.push(tag)
+    } else {
+        items.retain(|other| *other != tag)
     }
     Ok(Some(ApiChange {
         method: Method::POST,

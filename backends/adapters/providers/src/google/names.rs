@@ -34,9 +34,10 @@ pub(super) const HOST_KEY_ENTRY: &str = "quorate-host-key";
 /// An object's name at the vendor: it begins with a letter, and a long one ends with its hash.
 pub(super) fn vendor_name(name: &str) -> String {
     let begins_well = name.starts_with(|first: char| first.is_ascii_lowercase());
-    let mut name = match begins_well {
-        true => name.to_owned(),
-        false => format!("q-{name}"),
+    let mut name = if begins_well {
+        name.to_owned()
+    } else {
+        format!("q-{name}")
     };
     if name.len() > NAME_MAX {
         let hash = format!("-{:016x}", hash_name(&name));

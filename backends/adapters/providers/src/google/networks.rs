@@ -145,12 +145,11 @@ pub(super) async fn ensure_vpc(cloud: &GoogleAdapter, region: &str) -> Result<St
     };
     let there = described_labels(&typed::<Vpc>(&made)?.description)
         .and_then(|label_map| OwnershipLabels::from_map(&label_map));
-    match there.is_some_and(|there| there.owner == *owner) {
-        true => Ok(name),
-        false => {
-            let detail = format!("the name {name} is taken by a VPC network of another owner");
-            Err(ApiError::new(ErrorClass::Exists, detail))
-        }
+    if there.is_some_and(|there| there.owner == *owner) {
+        Ok(name)
+    } else {
+        let detail = format!("the name {name} is taken by a VPC network of another owner");
+        Err(ApiError::new(ErrorClass::Exists, detail))
     }
 }
 

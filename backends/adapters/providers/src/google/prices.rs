@@ -183,9 +183,10 @@ fn machine_price(
         };
         rate(skus, &item.region, usage, &names)
     };
-    let cores = match shape.is_shared_cpu {
-        true => SHARED_CORES.into_iter().find(|(it, _)| *it == name)?.1,
-        false => shape.guest_cpus,
+    let cores = if shape.is_shared_cpu {
+        SHARED_CORES.into_iter().find(|(it, _)| *it == name)?.1
+    } else {
+        shape.guest_cpus
     };
     let mut sum = cores * part("Core")? + shape.memory_mb / 1_024.0 * part("Ram")?;
     for gpu in &shape.accelerators {

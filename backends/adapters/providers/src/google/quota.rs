@@ -126,9 +126,10 @@ fn problems_in(
             let model = gpus.kind.replace("tesla-", "").replace('-', "_");
             let regular = format!("{}_GPUS", model.to_ascii_uppercase());
             let preemptible = format!("PREEMPTIBLE_{regular}");
-            let metric = match *spot && is_granted(&preemptible) {
-                true => preemptible,
-                false => regular,
+            let metric = if *spot && is_granted(&preemptible) {
+                preemptible
+            } else {
+                regular
             };
             need(&metric, "GPUs", gpus.count.get().into());
             need("GPUS_ALL_REGIONS", "GPUs", gpus.count.get().into());

@@ -150,15 +150,14 @@ pub(super) fn post_nothing(path: &str) -> HttpRequest<'_> {
 pub(super) async fn finish(cloud: &GoogleAdapter, operation: &Value) -> Result<bool, ApiError> {
     let begun = Operation::of(operation)?;
     let path = format!("/{}/wait", relative_link(&begun.self_link));
-    let ended = match begun.is_done() {
-        true => operation.clone(),
-        false => {
-            let request = HttpRequest {
-                changes: false,
-                ..post_nothing(&path)
-            };
-            cloud.vendor().patient.send(request).await?.body
-        }
+    let ended = if begun.is_done() {
+        operation.clone()
+    } else {
+        let request = HttpRequest {
+            changes: false,
+            ..post_nothing(&path)
+        };
+        cloud.vendor().patient.send(request).await?.body
     };
     match failed_operation(&ended) {
         Some((work, why)) => {

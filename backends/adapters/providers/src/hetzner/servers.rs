@@ -129,9 +129,10 @@ pub(super) fn role_change(
         return None;
     }
     let mut label_map = server.all_labels.clone();
-    match member {
-        true => label_map.insert(label.to_owned(), "yes".to_owned()),
-        false => label_map.remove(label),
+    if member {
+        label_map.insert(label.to_owned(), "yes".to_owned())
+    } else {
+        label_map.remove(label)
     };
     Some(put_labels(&HetznerApi::MACHINES, server, &label_map))
 }

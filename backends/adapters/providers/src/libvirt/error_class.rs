@@ -78,9 +78,10 @@ pub(super) fn api_error(doing: &str, error: &RpcError) -> ApiError {
 impl From<LibvirtConnectError> for RpcError {
     fn from(none: LibvirtConnectError) -> Self {
         let message = format!("{}; {}", none.what, none.fix);
-        match none.denied {
-            true => Self::Denied(message),
-            false => Self::Unsent(message),
+        if none.denied {
+            Self::Denied(message)
+        } else {
+            Self::Unsent(message)
         }
     }
 }

@@ -142,9 +142,10 @@ impl LibvirtAdapter {
                 continue;
             };
             let domain = LibvirtDomain::observe(session, named, xml, record).await?;
-            let state = match domain.is_complete() {
-                true => domain.state(),
-                false => MachineState::Error,
+            let state = if domain.is_complete() {
+                domain.state()
+            } else {
+                MachineState::Error
             };
             list.push(domain.resource(state));
         }

@@ -73,9 +73,10 @@ impl LibvirtNetwork {
             kind: Kind::Network,
             provider_id: uuid_text(self.named.uuid),
             fingerprint: labels.fingerprint,
-            state: match self.active {
-                true => MachineState::Running,
-                false => MachineState::Stopped,
+            state: if self.active {
+                MachineState::Running
+            } else {
+                MachineState::Stopped
             },
             address: None,
             private: None,

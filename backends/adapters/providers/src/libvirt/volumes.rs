@@ -60,9 +60,10 @@ pub(super) async fn image(
     place: &LibvirtHost,
 ) -> Result<VolumeImage, ApiError> {
     let doing = format!("looking for the image {name}");
-    let found = match name.starts_with('/') {
-        true => session.volume_at(name).await,
-        false => session.volume(pool, name).await,
+    let found = if name.starts_with('/') {
+        session.volume_at(name).await
+    } else {
+        session.volume(pool, name).await
     };
     if let Some(volume) = found.map_err(error_while(&doing))? {
         let xml = session
@@ -99,12 +100,11 @@ fn of_file(path: &str) -> std::io::Result<VolumeImage> {
     let length = file.metadata()?.len();
     file.take(32).read_to_end(&mut head)?;
     let qcow2 = head.len() == 32 && head.starts_with(b"QFI\xfb");
-    let (format, size) = match qcow2 {
-        true => {
-            let size = head[24..].try_into().expect("eight bytes");
-            ("qcow2", u64::from_be_bytes(size))
-        }
-        false => ("raw", length),
+    let (format, size) = if qcow2 {
+        let size = head[24..].try_into().expect("eight bytes");
+        ("qcow2", u64::from_be_bytes(size))
+    } else {
+        ("raw", length)
     };
     Ok(VolumeImage {
         path: path.to_owned(),

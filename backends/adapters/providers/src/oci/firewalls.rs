@@ -82,9 +82,10 @@ pub(super) fn membership(
         return Ok(waits.then_some(ApiChange { method, path, body }));
     };
     let mut groups: BTreeSet<&str> = typed_field(vnic, "nsgIds")?;
-    let differs = match member {
-        true => groups.insert(group),
-        false => groups.remove(group),
+    let differs = if member {
+        groups.insert(group)
+    } else {
+        groups.remove(group)
     };
     let (path, body) = (format!("/vnics/{id}"), json!({ "nsgIds": groups }));
     Ok(differs.then(|| change(Method::PUT, instance, &path, body)))

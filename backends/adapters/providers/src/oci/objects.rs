@@ -41,9 +41,10 @@ pub(super) fn incomplete(mut label_map: LabelMap) -> LabelMap {
 
 /// A 404 about an object that was just listed or created may pass.
 pub(super) fn retry_404(error: ApiError) -> ApiError {
-    match error.detail.contains("returned 404") {
-        true => ApiError::new(ErrorClass::Retryable, error.detail),
-        false => error,
+    if error.detail.contains("returned 404") {
+        ApiError::new(ErrorClass::Retryable, error.detail)
+    } else {
+        error
     }
 }
 
@@ -97,9 +98,10 @@ pub(super) async fn add_details(
         let firewall = ours.id.to_string();
         cloud.oci_memory().groups.insert(firewall, id.clone());
         let path = format!("{}/{id}/securityRules", of.path);
-        object.body["rules"] = Value::Array(match has_parts {
-            true => api.pages(&path, &[], "").await.map_err(retry_404)?,
-            false => Vec::new(),
+        object.body["rules"] = Value::Array(if has_parts {
+            api.pages(&path, &[], "").await.map_err(retry_404)?
+        } else {
+            Vec::new()
         });
     } else if *of == OciApi::MACHINES {
         object.body["groups"] = json!(cloud.oci_memory().groups);

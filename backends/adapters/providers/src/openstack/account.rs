@@ -100,9 +100,10 @@ impl Account {
 
     fn with_secret(mut self, secret: &str) -> Self {
         let of_application = ["application_credential_id", "application_credential_name"];
-        let (name, method) = match of_application.iter().any(|name| self.get(name).is_some()) {
-            true => ("application_credential_secret", "v3applicationcredential"),
-            false => ("password", "password"),
+        let (name, method) = if of_application.iter().any(|name| self.get(name).is_some()) {
+            ("application_credential_secret", "v3applicationcredential")
+        } else {
+            ("password", "password")
         };
         self.0.insert(name.to_owned(), secret.to_owned());
         self.0.insert("auth_type".to_owned(), method.to_owned());

@@ -171,9 +171,12 @@ pub(super) fn rules(group: &CloudObject) -> Result<BTreeSet<FirewallRule>, Field
             } else {
                 protocol
             },
-            port: ports.map(|(first, last)| match first == last {
-                true => first.to_string(),
-                false => format!("{first}-{last}"),
+            port: ports.map(|(first, last)| {
+                if first == last {
+                    first.to_string()
+                } else {
+                    format!("{first}-{last}")
+                }
             }),
             peers,
         });

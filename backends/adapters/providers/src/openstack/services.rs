@@ -159,9 +159,10 @@ fn versioned(url: &str, version: &str) -> String {
         let number = part.strip_prefix('v').unwrap_or_default();
         number.starts_with(|first: char| first.is_ascii_digit())
     };
-    match url.split('/').skip(3).any(is_version) {
-        true => url.to_owned(),
-        false => format!("{url}/{version}"),
+    if url.split('/').skip(3).any(is_version) {
+        url.to_owned()
+    } else {
+        format!("{url}/{version}")
     }
 }
 

@@ -59,9 +59,12 @@ async fn assert_access_helps(
 ) {
     let granted = Arc::new(AtomicBool::new(false));
     let access = Arc::clone(&granted);
-    let server = FakeHttpServer::start(move |request| match access.load(Ordering::SeqCst) {
-        true => answer(request),
-        false => FakeReaction::json(403, &json!({})),
+    let server = FakeHttpServer::start(move |request| {
+        if access.load(Ordering::SeqCst) {
+            answer(request)
+        } else {
+            FakeReaction::json(403, &json!({}))
+        }
     });
     let server = server.await;
     let refused = list_prices(instance, Some(server.url()), question).await;

@@ -57,9 +57,10 @@ pub(super) fn find(
     };
     let Some(text) = text else { return Ok(None) };
     let text = text.trim_start_matches('\u{feff}').trim();
-    match text.starts_with('{') {
-        true => Ok(Some(text.to_owned())),
-        false => profile(text, &profile_name(user)).map(Some),
+    if text.starts_with('{') {
+        Ok(Some(text.to_owned()))
+    } else {
+        profile(text, &profile_name(user)).map(Some)
     }
 }
 

@@ -104,9 +104,10 @@ impl CachedKey {
         let expires = printed.as_ref().ok().and_then(|it| it.expires);
         // A command may print the same key from its cache until shortly before the end.
         let pause = |left: i64| (left - AHEAD_S).max(left / 2).max(1);
-        let due = match printed.is_ok() {
-            true => expires.map(|end| now + pause(end - now)),
-            false => Some(now + RETRY_S),
+        let due = if printed.is_ok() {
+            expires.map(|end| now + pause(end - now))
+        } else {
+            Some(now + RETRY_S)
         };
         Self {
             current: printed.map(|it| it.key),

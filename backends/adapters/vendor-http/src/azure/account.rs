@@ -97,23 +97,26 @@ impl AzureCredentials {
             });
         }
         let (known, wanted) = (subscriptions(user), &self.subscription_id);
-        let chosen = known.iter().find(|it| match wanted.is_empty() {
-            true => it.is_default,
-            false => it.id.eq_ignore_ascii_case(wanted),
+        let chosen = known.iter().find(|it| {
+            if wanted.is_empty() {
+                it.is_default
+            } else {
+                it.id.eq_ignore_ascii_case(wanted)
+            }
         });
         let Some(chosen) = chosen else {
-            return match known.is_empty() {
-                true => Ok(false),
-                false => Err(PreflightProblem {
-                    what: match wanted.is_empty() {
-                        true => "the Azure CLI has no default subscription".to_owned(),
-                        false => {
-                            format!("the Azure CLI is not logged in to the subscription {wanted}")
-                        }
+            return if known.is_empty() {
+                Ok(false)
+            } else {
+                Err(PreflightProblem {
+                    what: if wanted.is_empty() {
+                        "the Azure CLI has no default subscription".to_owned()
+                    } else {
+                        format!("the Azure CLI is not logged in to the subscription {wanted}")
                     },
                     fix: "set an ID that `az account list` prints in AZURE_SUBSCRIPTION_ID"
                         .to_owned(),
-                }),
+                })
             };
         };
         let cloud = OTHER_CLOUDS

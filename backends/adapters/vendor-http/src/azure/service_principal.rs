@@ -52,9 +52,10 @@ impl ServicePrincipal {
         };
         let hidden = Arc::new(SecretsInBody(hidden));
         // AZURE_AUTHORITY_HOST is often a host's name alone.
-        let authority = match authority.contains("://") {
-            true => authority.to_owned(),
-            false => format!("https://{authority}"),
+        let authority = if authority.contains("://") {
+            authority.to_owned()
+        } else {
+            format!("https://{authority}")
         };
         Ok(Self {
             api: ApiClient::authorized(&authority, hidden, DIALECT, timeouts)?,

@@ -46,9 +46,10 @@ pub fn credentials(
 fn file(user: &UserEnvironment) -> Option<PathBuf> {
     let variable = |name: &str| user.first(&[name]).map(PathBuf::from);
     let home = |folder: &str| user.home.as_ref().map(|it| it.join(folder));
-    let config = match cfg!(target_os = "macos") {
-        true => home("Library/Application Support"),
-        false => variable("XDG_CONFIG_HOME").or_else(|| home(".config")),
+    let config = if cfg!(target_os = "macos") {
+        home("Library/Application Support")
+    } else {
+        variable("XDG_CONFIG_HOME").or_else(|| home(".config"))
     };
     let folders = [
         config.map(|it| it.join("exoscale")),

@@ -63,9 +63,10 @@ impl ExoscaleKey {
         let message = format!("{method} {path}\n{body}\n{values}\n\n{expires}");
         let key = hmac::Key::new(hmac::HMAC_SHA256, self.secret.reveal().as_bytes());
         let signature = STANDARD.encode(hmac::sign(&key, message.as_bytes()));
-        let signed = match names.is_empty() {
-            true => String::new(),
-            false => format!(",signed-query-args={}", names.join(";")),
+        let signed = if names.is_empty() {
+            String::new()
+        } else {
+            format!(",signed-query-args={}", names.join(";"))
         };
         let id = &self.id;
         format!("EXO2-HMAC-SHA256 credential={id}{signed},expires={expires},signature={signature}")

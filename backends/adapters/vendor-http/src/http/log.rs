@@ -98,9 +98,10 @@ fn hide_fields(value: &mut Value) {
             let listed = fields.get("key").and_then(Value::as_str);
             let listed = listed.is_some_and(is_secret);
             for (name, value) in fields {
-                match is_secret(name) || (listed && name == "value") {
-                    true => *value = json!("(hidden)"),
-                    false => hide_fields(value),
+                if is_secret(name) || (listed && name == "value") {
+                    *value = json!("(hidden)")
+                } else {
+                    hide_fields(value)
                 }
             }
         }

@@ -59,9 +59,10 @@ impl ApiRateLimit {
         };
         let reset = number("reset")?;
         // Seconds from now (IETF draft), or seconds since 1970 (most vendors).
-        let reset_in_s = match reset >= 1_000_000_000 {
-            true => reset.saturating_sub(unix_s),
-            false => reset,
+        let reset_in_s = if reset >= 1_000_000_000 {
+            reset.saturating_sub(unix_s)
+        } else {
+            reset
         };
         Some(Self {
             limit: u32::try_from(number("limit")?).unwrap_or(u32::MAX),

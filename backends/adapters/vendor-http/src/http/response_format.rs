@@ -44,9 +44,10 @@ impl ResponseFormat {
             Self::JsonOrId => Self::Json.read(bytes).or_else(|error| {
                 let id = String::from_utf8_lossy(bytes.trim_ascii());
                 let is_id = id.chars().all(|it| it.is_ascii_hexdigit() || it == '-');
-                match is_id && (1..=64).contains(&id.len()) {
-                    true => Ok(Value::String(id.into_owned())),
-                    false => Err(error),
+                if is_id && (1..=64).contains(&id.len()) {
+                    Ok(Value::String(id.into_owned()))
+                } else {
+                    Err(error)
                 }
             }),
             Self::Xml { items } => {

@@ -97,9 +97,10 @@ impl ApiClient {
     /// `None` if no limit is known for the request.
     async fn wait_for_turn<'a>(&self, request: &HttpRequest<'a>) -> Option<RequestTurn<'a>> {
         let limit = (self.limit)(request)?;
-        let longest = match request.changes {
-            true => self.longest_turn,
-            false => self.longest_turn / 4,
+        let longest = if request.changes {
+            self.longest_turn
+        } else {
+            self.longest_turn / 4
         };
         self.turns.wait(&limit, longest).await;
         Some((limit, Instant::now()))

@@ -230,9 +230,10 @@ impl PortAssignment<'_> {
             }
         };
         let wanted: Vec<_> = self.addresses(entries).into_iter().map(entry).collect();
-        let (status, reason) = match self.refusals.is_empty() {
-            true => ("True", "PortsGranted"),
-            false => ("False", "PortsRefused"),
+        let (status, reason) = if self.refusals.is_empty() {
+            ("True", "PortsGranted")
+        } else {
+            ("False", "PortsRefused")
         };
         let own = Condition {
             type_: format!(

@@ -40,9 +40,10 @@ pub(super) async fn keep(
     let (mut reads, mut writes) = (ErrorLog::default(), ErrorLog::default());
     loop {
         let balancers = stored.borrow().duties.balancers.clone();
-        let read = match balancers.is_empty() {
-            true => None,
-            false => reads.check("read Services", read(own, session.take()).await),
+        let read = if balancers.is_empty() {
+            None
+        } else {
+            reads.check("read Services", read(own, session.take()).await)
         };
         if let Some((open, services)) = read {
             let written = round(&open, &services, &balancers, own, report).await;
@@ -158,15 +159,16 @@ mod tests {
                 let (mut stream, mut head) = (BufReader::new(stream), String::new());
                 while stream.read_line(&mut head).await.unwrap() > 2 {}
                 let service = |kind| json!({"metadata": {"name": kind}, "spec": {"type": kind}});
-                let (code, body) = match head.contains("fieldSelector") {
-                    true => (
+                let (code, body) = if head.contains("fieldSelector") {
+                    (
                         code,
                         json!({"kind": "Status", "status": "Failure", "code": code}),
-                    ),
-                    false => (
+                    )
+                } else {
+                    (
                         200,
                         json!({"items": [service("NodePort"), service("LoadBalancer")]}),
-                    ),
+                    )
                 };
                 let response = format!("HTTP/1.1 {code} X\r\nconnection: close\r\n\r\n{body}");
                 stream.write_all(response.as_bytes()).await.unwrap();

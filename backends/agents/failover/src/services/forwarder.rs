@@ -58,14 +58,18 @@ async fn set_up(
     udp: &watch::Sender<Option<OpenPorts>>,
 ) -> io::Result<Option<EntryPoint>> {
     let line = |path| read(path, |text| Some(text.trim().to_owned()));
-    let roles: Vec<ForwardedPort> = match Path::new(ROLES).try_exists()? {
-        true => read(ROLES, |text| serde_json::from_str(text).ok())?,
-        false => Vec::new(),
+    let roles: Vec<ForwardedPort> = if Path::new(ROLES).try_exists()? {
+        read(ROLES, |text| serde_json::from_str(text).ok())?
+    } else {
+        Vec::new()
     };
     let has_services = roles.iter().any(|role| role.service);
-    let ports = roles.into_iter().filter_map(|role| match role.service {
-        true => of_service(role, table?),
-        false => Some((role, ServiceOptions::default())),
+    let ports = roles.into_iter().filter_map(|role| {
+        if role.service {
+            of_service(role, table?)
+        } else {
+            Some((role, ServiceOptions::default()))
+        }
     });
     let (over_tcp, over_udp): (OpenPorts, OpenPorts) = ports.partition(|it| it.0.protocol.is_tcp());
     let open = over_tcp.iter().chain(&over_udp);

@@ -136,9 +136,10 @@ fn pick(backends: &BTreeSet<Ipv4Addr>, sticky: bool) -> String {
     let (count, numbered) = (backends.len(), backends.iter().enumerate());
     let map = list(numbered.map(|(at, it)| format!("{at} : {it}")));
     // With one seed, a client has the same backend at each load balancer.
-    match sticky {
-        true => format!("jhash ip saddr mod {count} seed 1 map {{ {map} }}"),
-        false => format!("numgen random mod {count} map {{ {map} }}"),
+    if sticky {
+        format!("jhash ip saddr mod {count} seed 1 map {{ {map} }}")
+    } else {
+        format!("numgen random mod {count} map {{ {map} }}")
     }
 }
 

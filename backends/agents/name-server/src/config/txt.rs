@@ -30,9 +30,10 @@ pub(super) fn parse(text: &str) -> Result<RData, TxtError> {
     };
     let mut parts: Vec<&[u8]> = Vec::new();
     for string in &strings {
-        match string.is_empty() {
-            true => parts.push(string),
-            false => parts.extend(string.chunks(STRING_MAX)),
+        if string.is_empty() {
+            parts.push(string)
+        } else {
+            parts.extend(string.chunks(STRING_MAX))
         }
     }
     Ok(RData::TXT(TXT::from_bytes(parts)))

@@ -86,9 +86,10 @@ pub(super) async fn collect(
             .iter()
             .all(|it| network.reports.contains_key(it) || outage.machines.contains(it));
         let usual = first.unwrap_or_default();
-        let grace = match outage.machines.is_empty() {
-            true => Duration::ZERO,
-            false => MIN_GRACE.max(usual / 2),
+        let grace = if outage.machines.is_empty() {
+            Duration::ZERO
+        } else {
+            MIN_GRACE.max(usual / 2)
         };
         tokio::select! {
             Some(response) = responses.join_next() => {

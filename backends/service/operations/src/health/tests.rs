@@ -188,9 +188,10 @@ fn random_loss_is_located_and_background_loss_is_ignored() {
 /// Gives the witnesses at b and c this status. The one at a considers all others degraded.
 fn witnessed(mut network: NetworkView, status: &Value) -> NetworkView {
     let bad = json!({"loss": 0.5, "degradation": {"symptom": "loss", "ageSeconds": 7}});
-    let at_a = match status["links"].is_null() {
-        true => json!({}),
-        false => json!({"links": {"b": bad, "c": bad}, "obstacle": "othersUnhealthy"}),
+    let at_a = if status["links"].is_null() {
+        json!({})
+    } else {
+        json!({"links": {"b": bad, "c": bad}, "obstacle": "othersUnhealthy"})
     };
     for (provider, mut status) in [("a", at_a), ("b", status.clone()), ("c", status.clone())] {
         status["provider"] = json!(provider);

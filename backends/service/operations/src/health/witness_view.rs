@@ -80,9 +80,10 @@ impl<'a> WitnessView<'a> {
         let active = self
             .degradations()
             .filter(|it| it.returns_in_seconds.is_none());
-        let needed = match self.members.is_empty() || self.is_avoided() {
-            true => 1,
-            false => self.majority,
+        let needed = if self.members.is_empty() || self.is_avoided() {
+            1
+        } else {
+            self.majority
         };
         active.count() >= needed
     }

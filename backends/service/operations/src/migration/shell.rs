@@ -143,9 +143,10 @@ fn spawn_unblocked(command: &mut Command) -> io::Result<Child> {
 fn quotable(line: &str, output: String) -> String {
     let answer = output.trim();
     let is_number = |it: &str| u32::from_str_radix(it, 16).is_ok() || it.parse::<u128>().is_ok();
-    match answer.len() <= "false".len() || answer.split('/').all(is_number) {
-        true => output,
-        false => SecretFilter::of_command(line).text(&output),
+    if answer.len() <= "false".len() || answer.split('/').all(is_number) {
+        output
+    } else {
+        SecretFilter::of_command(line).text(&output)
     }
 }
 

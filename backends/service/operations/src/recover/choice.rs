@@ -97,9 +97,10 @@ fn clusters(all: &[StoredBackup], known: Option<u64>) -> String {
     let clusters = all.chunk_by(|one, next| one.uid == next.uid);
     let clusters = clusters.filter_map(|backups| {
         let StoredBackup { uid, name } = backups.last()?;
-        let own = match uid.is_some() && *uid == known {
-            true => ", which matches the state",
-            false => "",
+        let own = if uid.is_some() && *uid == known {
+            ", which matches the state"
+        } else {
+            ""
         };
         let count = backups.len();
         Some(format!("{name} (newest of {count}, {}{own})", whose(*uid)))

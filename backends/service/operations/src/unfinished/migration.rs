@@ -49,9 +49,10 @@ fn switchover(entry: &SwitchoverEntry, command: CommandLine<'_>) -> UnfinishedOp
         Some(_) => "there is no way back yet",
         None => "writes may be paused",
     };
-    let to = match entry.phase == SwitchoverPhase::Reopening {
-        true => entry.to.other(),
-        false => entry.to,
+    let to = if entry.phase == SwitchoverPhase::Reopening {
+        entry.to.other()
+    } else {
+        entry.to
     };
     let line = format!("{} --to {}", command("traffic switchover"), to.name());
     UnfinishedOperation::new(

@@ -94,9 +94,10 @@ fn contains_key(lines: &str, public: &str) -> bool {
 fn load(path: &Path) -> io::Result<Result<String, String>> {
     let mut keygen = Command::new("ssh-keygen");
     let output = keygen.args(["-y", "-P", "", "-f"]).arg(path).output()?;
-    Ok(match output.status.success() {
-        true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
-        false => Err(String::from_utf8_lossy(&output.stderr).into_owned()),
+    Ok(if output.status.success() {
+        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    } else {
+        Err(String::from_utf8_lossy(&output.stderr).into_owned())
     })
 }
 

@@ -250,9 +250,10 @@ impl SharedLog {
             self.keep_snapshot(&term).await;
         }
         // Last, because the caller acts on it.
-        match lease.is_valid() {
-            true => Ok(()),
-            false => Err(LogError::LeaseOver),
+        if lease.is_valid() {
+            Ok(())
+        } else {
+            Err(LogError::LeaseOver)
         }
     }
 }

@@ -105,9 +105,10 @@ impl StateStore {
     /// The directory of the state; none if it is in a bucket.
     #[must_use]
     pub fn dir(&self) -> Option<&Path> {
-        match self.shared.is_some() || self._copy.is_some() {
-            true => None,
-            false => self.path.parent(),
+        if self.shared.is_some() || self._copy.is_some() {
+            None
+        } else {
+            self.path.parent()
         }
     }
 
@@ -169,16 +170,14 @@ impl StateStore {
         if !BucketUrl::is_meant(place) {
             return Ok(unlock(place, force)?);
         }
-        let if_held = match force {
-            true => IfHeld::Force,
-            false => IfHeld::Refuse,
-        };
+        let if_held = if force { IfHeld::Force } else { IfHeld::Refuse };
         let taken = BucketState::take(place, "quorate state unlock", if_held);
         let taken = taken.map_err(|error| StoreError::of_log(place, error))?;
         let before = taken.before().cloned();
-        Ok(match force {
-            true => UnlockResult::Forced(before),
-            false => UnlockResult::Free(before),
+        Ok(if force {
+            UnlockResult::Forced(before)
+        } else {
+            UnlockResult::Free(before)
         })
     }
 }
@@ -208,8 +207,9 @@ pub(super) fn require_private(dir: &Path) -> Result<(), StoreError> {
     }
     // Root may use the files of any user.
     let own = nix::unistd::geteuid().as_raw();
-    match own == 0 || [own, 0].contains(&found.uid()) {
-        true => Ok(()),
-        false => Err(StoreError::OtherOwner { path }),
+    if own == 0 || [own, 0].contains(&found.uid()) {
+        Ok(())
+    } else {
+        Err(StoreError::OtherOwner { path })
     }
 }

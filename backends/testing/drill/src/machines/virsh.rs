@@ -128,9 +128,10 @@ fn dead(pid: u32) -> bool {
 /// The kernel kills all other processes of a container at once, but only when it has dealt with PID 1. On a busy host
 /// they go on serving for tens of milliseconds. So the first death among its children counts.
 async fn end(domain: &LocalDomain, pid: u32) -> Result<Instant, ActionError> {
-    let mut working = match domain.container {
-        true => children(domain, pid)?,
-        false => Vec::new(),
+    let mut working = if domain.container {
+        children(domain, pid)?
+    } else {
+        Vec::new()
     };
     working.retain(|child| !dead(*child));
     kill(pid, "KILL").await?;

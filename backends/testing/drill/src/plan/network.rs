@@ -33,9 +33,10 @@ pub(super) fn plan_network(
     let actions: Vec<DrillAction> = match fault.verb {
         // Packets of both directions are dropped on the first side.
         FaultVerb::Partition => {
-            let traffic = match fault.symmetric {
-                true => BlockedTraffic::Both(addresses(&to)),
-                false => BlockedTraffic::From(addresses(&to)),
+            let traffic = if fault.symmetric {
+                BlockedTraffic::Both(addresses(&to))
+            } else {
+                BlockedTraffic::From(addresses(&to))
             };
             let blocks = from.iter().map(|m| block(m, traffic.clone(), context));
             blocks.collect()
@@ -48,9 +49,10 @@ pub(super) fn plan_network(
             let near = from
                 .iter()
                 .map(|m| delay(m, addresses(&to), fault, context));
-            let both: Result<Vec<DrillAction>, PlanError> = match fault.symmetric {
-                true => far.chain(near).collect(),
-                false => far.collect(),
+            let both: Result<Vec<DrillAction>, PlanError> = if fault.symmetric {
+                far.chain(near).collect()
+            } else {
+                far.collect()
             };
             both?
         }
@@ -80,9 +82,12 @@ fn plan_one_side(
     let partition = fault.verb == FaultVerb::Partition;
     let actions: Result<Vec<DrillAction>, PlanError> = one
         .iter()
-        .map(|machine| match partition {
-            true => Ok(block(machine, BlockedTraffic::Everything, context)),
-            false => delay(machine, Vec::new(), fault, context),
+        .map(|machine| {
+            if partition {
+                Ok(block(machine, BlockedTraffic::Everything, context))
+            } else {
+                delay(machine, Vec::new(), fault, context)
+            }
         })
         .collect();
     Ok(PlannedFault {

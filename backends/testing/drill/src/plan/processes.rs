@@ -30,17 +30,20 @@ pub(super) fn plan_process(
     if machines.is_empty() {
         return Err(PlanError::NoTarget);
     }
-    let action = |machine: &&DrillMachine| match kills {
-        true => DrillAction::KillProcess {
-            at: network_of(machine),
-            process,
-        },
-        false => DrillAction::PauseProcess {
-            at: network_of(machine),
-            process,
-            key: context.key.clone(),
-            expires_after: Span(context.duration.0 + EXPIRY_MARGIN.0),
-        },
+    let action = |machine: &&DrillMachine| {
+        if kills {
+            DrillAction::KillProcess {
+                at: network_of(machine),
+                process,
+            }
+        } else {
+            DrillAction::PauseProcess {
+                at: network_of(machine),
+                process,
+                key: context.key.clone(),
+                expires_after: Span(context.duration.0 + EXPIRY_MARGIN.0),
+            }
+        }
     };
     let what = if kills { "killed" } else { "paused" };
     // A member that was killed is observed again as soon as it is back.

@@ -65,8 +65,9 @@ pub(super) async fn check_machines(ready: &PreparedDrill) -> Result<(), SeriesEr
             Err(source) => trouble.push(MachineTrouble::NoAnswer { machine, source }),
         }
     }
-    match trouble.is_empty() {
-        true => Ok(()),
-        false => Err(SeriesError::Machines(trouble)),
+    if trouble.is_empty() {
+        Ok(())
+    } else {
+        Err(SeriesError::Machines(trouble))
     }
 }

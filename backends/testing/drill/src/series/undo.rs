@@ -45,8 +45,9 @@ pub(super) async fn undo_former_drill(
         ));
     }
     let left = undo_all(&ready.injector, undo_list).await;
-    match left.is_empty() {
-        true => Ok(count),
-        false => Err(SeriesError::NotUndone(left)),
+    if left.is_empty() {
+        Ok(count)
+    } else {
+        Err(SeriesError::NotUndone(left))
     }
 }

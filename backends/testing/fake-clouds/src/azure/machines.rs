@@ -79,9 +79,10 @@ impl FakeAzure {
         let machine = self.store.objects.get_mut(&key).expect("it was added");
         (machine.parts, machine.user_data) = (parts, user_data);
         let (lasts, good) = self.account.build_time(context, target, MACHINE.one, &name);
-        let end = match good {
-            true => ArmEnd::Powered("running"),
-            false => ArmEnd::Failed,
+        let end = if good {
+            ArmEnd::Powered("running")
+        } else {
+            ArmEnd::Failed
         };
         let operation = self.store.begin(&key, context.now, lasts, "Creating", end);
         let mut response = VendorResponse::new(201, self.store.objects[&key].body.clone());
@@ -122,9 +123,10 @@ impl FakeAzure {
             let interface = self.store.find(existing);
             let interface = interface.ok_or_else(|| AzureRefusal::reference(existing))?;
             let message = "The network interface is used by another machine.";
-            return match interface.body["properties"]["virtualMachine"].is_null() {
-                true => Ok(()),
-                false => Err(AzureRefusal::of(400, "NicInUse", message)),
+            return if interface.body["properties"]["virtualMachine"].is_null() {
+                Ok(())
+            } else {
+                Err(AzureRefusal::of(400, "NicInUse", message))
             };
         }
         let interface = &profile["networkInterfaceConfigurations"][0]["properties"];
@@ -145,9 +147,10 @@ impl FakeAzure {
         let data = custom_data(&body["properties"]["osProfile"])?;
         let size = |body: &Value| catalog::size(&body["properties"]["hardwareProfile"]["vmSize"]);
         let machine = self.store.objects.get_mut(path).expect("it was found");
-        let changed = match size(body) == size(&machine.body) {
-            false => Some("hardwareProfile.vmSize"),
-            true => (data != machine.user_data).then_some("osProfile.customData"),
+        let changed = if size(body) == size(&machine.body) {
+            (data != machine.user_data).then_some("osProfile.customData")
+        } else {
+            Some("hardwareProfile.vmSize")
         };
         if let Some(field) = changed {
             let message = format!("Changing property '{field}' is not allowed.");
@@ -203,9 +206,10 @@ impl FakeAzure {
         }
         let have = self.store.all(&MACHINE).count() as u32;
         let cores = catalog::cores(&body["properties"]["hardwareProfile"]["vmSize"]);
-        let shortage = match self.used_cores(target.region) + cores > CORES {
-            true => Some(MachineShortage::Quota),
-            false => self.account.shortage(context, target, have),
+        let shortage = if self.used_cores(target.region) + cores > CORES {
+            Some(MachineShortage::Quota)
+        } else {
+            self.account.shortage(context, target, have)
         };
         match shortage {
             None => Ok(()),

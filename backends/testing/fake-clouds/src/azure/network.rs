@@ -84,9 +84,10 @@ impl FakeAzure {
 
     /// The same for a field that may be missing.
     pub(super) fn check_reference(&self, reference: &Value) -> AzureResult<()> {
-        match reference.is_null() || self.store.find(&reference["id"]).is_some() {
-            true => Ok(()),
-            false => Err(AzureRefusal::reference(&reference["id"])),
+        if reference.is_null() || self.store.find(&reference["id"]).is_some() {
+            Ok(())
+        } else {
+            Err(AzureRefusal::reference(&reference["id"]))
         }
     }
 

@@ -22,9 +22,10 @@ pub(super) fn wanted(request: &VendorRequest) -> Option<String> {
     let whole = field("grant_type") == "client_credentials"
         && field("scope").ends_with("/.default")
         && !field("client_id").is_empty();
-    Some(match whole {
-        true => field("client_secret").to_owned(),
-        false => String::new(),
+    Some(if whole {
+        field("client_secret").to_owned()
+    } else {
+        String::new()
     })
 }
 

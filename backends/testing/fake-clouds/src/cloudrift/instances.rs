@@ -103,18 +103,20 @@ pub(super) fn rent(
         "node_id": JsonStore::uuid(0), "node_mode": "VirtualMachine", "node_status": "Ready",
         "containers": [], "virtual_machines": [], "ssh_key_auth": config["ssh_key"].is_object(),
     });
-    let ports = match region != SHARED && data["with_public_ip"] == true {
-        true => json!([]),
-        false => json!([[22, 57_001]]),
+    let ports = if region != SHARED && data["with_public_ip"] == true {
+        json!([])
+    } else {
+        json!([[22, 57_001]])
     };
-    let outcome = match succeeds {
-        true => json!({
+    let outcome = if succeeds {
+        json!({
             "status": "Active", "virtual_machines": virtual_machines("Running"), "port_mappings": ports,
-        }),
-        false => json!({"status": "Failed", "failure": {
+        })
+    } else {
+        json!({"status": "Failed", "failure": {
             "id": JsonStore::uuid(0), "cause": "VmBootFailed", "occurred_at": calendar.timestamp(built),
             "user_message": "The virtual machine did not boot.",
-        }}),
+        }})
     };
     let instance = store.add(context, "instance", name, body);
     let user_data = config["cloudinit_commands"].as_str().map(script);

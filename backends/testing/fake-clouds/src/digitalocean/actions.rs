@@ -66,11 +66,12 @@ impl FakeDigitalOcean {
 
     /// Refuses a request while an action is in progress.
     pub(super) fn unlocked(&self, droplet: u64) -> DigitalOceanResult<()> {
-        match self.locked(droplet) {
-            true => Err(DigitalOceanRefusal::impossible(
+        if self.locked(droplet) {
+            Err(DigitalOceanRefusal::impossible(
                 "Droplet already has a pending event.",
-            )),
-            false => Ok(()),
+            ))
+        } else {
+            Ok(())
         }
     }
 

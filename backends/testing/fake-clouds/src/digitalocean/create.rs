@@ -175,9 +175,10 @@ impl FakeDigitalOcean {
         let (lasts, good) = self
             .account
             .build_time(context, target, "droplet", &order.name);
-        let end = match good {
-            true => DropletActionEnd::Is(DropletStatus::Active),
-            false => DropletActionEnd::Failed,
+        let end = if good {
+            DropletActionEnd::Is(DropletStatus::Active)
+        } else {
+            DropletActionEnd::Failed
         };
         self.begin(context.now, "create", id, lasts, end)
     }

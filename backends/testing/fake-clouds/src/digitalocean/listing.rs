@@ -39,9 +39,10 @@ pub(super) fn answer(
         lead("next", page + 1);
         lead("last", last);
     }
-    let links = match pages.is_empty() {
-        true => json!({}),
-        false => json!({ "pages": pages }),
+    let links = if pages.is_empty() {
+        json!({})
+    } else {
+        json!({ "pages": pages })
     };
     let skipped = (page - 1).saturating_mul(per_page);
     let shown: Vec<Value> = all.into_iter().skip(skipped).take(per_page).collect();

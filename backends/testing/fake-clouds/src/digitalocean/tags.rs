@@ -92,9 +92,10 @@ impl FakeDigitalOcean {
             let (Some(droplet), "droplet") = (droplet, one.text("resource_type")?) else {
                 return Err(DigitalOceanRefusal::not_found());
             };
-            match on {
-                true => droplet.tags.insert(name.clone()),
-                false => droplet.tags.remove(&name),
+            if on {
+                droplet.tags.insert(name.clone())
+            } else {
+                droplet.tags.remove(&name)
             };
         }
         Ok(VendorResponse::nothing())

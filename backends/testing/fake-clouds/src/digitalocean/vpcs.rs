@@ -86,12 +86,13 @@ impl FakeDigitalOcean {
             return fields.wrong("name", "may only have letters, digits, dashes and periods");
         }
         let mut others = self.store.vpcs.values();
-        match others.any(|vpc| vpc.name == name && Some(vpc.id) != except) {
-            true => Err(DigitalOceanRefusal::of(
+        if others.any(|vpc| vpc.name == name && Some(vpc.id) != except) {
+            Err(DigitalOceanRefusal::of(
                 409,
                 "A VPC with this name already exists.",
-            )),
-            false => Ok(name),
+            ))
+        } else {
+            Ok(name)
         }
     }
 
@@ -102,12 +103,13 @@ impl FakeDigitalOcean {
             return fields.wrong("ip_range", "must be private and between a /16 and a /28");
         }
         let meets = |vpc: &Vpc| vpc.block.contains(&block) || block.contains(&vpc.block);
-        match self.store.vpcs.values().any(meets) {
-            true => fields.wrong(
+        if self.store.vpcs.values().any(meets) {
+            fields.wrong(
                 "ip_range",
                 "overlaps with another VPC network in your account",
-            ),
-            false => Ok(block),
+            )
+        } else {
+            Ok(block)
         }
     }
 
@@ -133,9 +135,10 @@ impl FakeDigitalOcean {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let vpc = self.vpc(id)?;
         let (own, region) = (vpc.id, vpc.region);
-        let name = match whole || fields.get("name").is_some() {
-            true => self.vpc_name(&fields, Some(own))?,
-            false => vpc.name.clone(),
+        let name = if whole || fields.get("name").is_some() {
+            self.vpc_name(&fields, Some(own))?
+        } else {
+            vpc.name.clone()
         };
         let text = description(&fields)?;
         let default = fields.flag("default", vpc.default)?;
@@ -148,10 +151,7 @@ impl FakeDigitalOcean {
             .values_mut()
             .filter(|vpc| vpc.region == region)
         {
-            vpc.default = match default {
-                true => vpc.id == own,
-                false => vpc.default,
-            };
+            vpc.default = if default { vpc.id == own } else { vpc.default };
         }
         let vpc = self.store.vpcs.get_mut(&own).expect("it was found");
         vpc.name = name;

@@ -21,9 +21,10 @@ impl FakeGoogle {
         let object = self.store.objects.get(path);
         let object = object.ok_or_else(|| GoogleRefusal::not_found(path))?;
         // Firewall rules are ready at once.
-        match object.busy > context.now && object.kind.one != "firewall" {
-            true => Err(GoogleRefusal::not_ready(path)),
-            false => Ok(object),
+        if object.busy > context.now && object.kind.one != "firewall" {
+            Err(GoogleRefusal::not_ready(path))
+        } else {
+            Ok(object)
         }
     }
 

@@ -94,9 +94,10 @@ impl FakeGoogle {
         let path = path_in(given);
         let object = self.store.objects.get(&path);
         let object = object.ok_or_else(|| GoogleRefusal::not_found(&path))?;
-        match object.busy > now {
-            true => Err(GoogleRefusal::not_ready(&path)),
-            false => Ok(json!(link(project, &path))),
+        if object.busy > now {
+            Err(GoogleRefusal::not_ready(&path))
+        } else {
+            Ok(json!(link(project, &path)))
         }
     }
 

@@ -112,11 +112,12 @@ pub(super) fn check_rule(fields: &GoogleFields) -> GoogleResult<()> {
         return fields.wrong("sourceRanges", "must be address ranges in CIDR notation");
     };
     let sixth = |range: &IpNet| matches!(range, IpNet::V6(_));
-    match ranges.iter().any(sixth) && !ranges.iter().all(sixth) {
-        true => fields.wrong(
+    if ranges.iter().any(sixth) && !ranges.iter().all(sixth) {
+        fields.wrong(
             "sourceRanges",
             "must not have IPv4 and IPv6 ranges together",
-        ),
-        false => Ok(()),
+        )
+    } else {
+        Ok(())
     }
 }

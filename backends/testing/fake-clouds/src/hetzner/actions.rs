@@ -139,9 +139,10 @@ impl FakeHetzner {
 
     /// Refuses a request while the server is locked.
     pub(super) fn unlocked(&self, server: u64) -> HetznerResult<()> {
-        match self.locked(("server", server)) {
-            true => Err(HetznerRefusal::locked("server")),
-            false => Ok(()),
+        if self.locked(("server", server)) {
+            Err(HetznerRefusal::locked("server"))
+        } else {
+            Ok(())
         }
     }
 
@@ -153,9 +154,10 @@ impl FakeHetzner {
             (true, Some(_)) => "error",
         };
         let whole = action.end.since(action.begun).0.max(1);
-        let progress = match action.over {
-            true => 100,
-            false => now.since(action.begun).0.saturating_mul(100) / whole,
+        let progress = if action.over {
+            100
+        } else {
+            now.since(action.begun).0.saturating_mul(100) / whole
         };
         let error = action.error.filter(|_| action.over);
         let on = action.on.iter();

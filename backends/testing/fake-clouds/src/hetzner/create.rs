@@ -139,9 +139,10 @@ impl FakeHetzner {
     fn wanted_firewalls(&self, fields: &HetznerFields) -> HetznerResult<Vec<u64>> {
         let each = fields.objects("firewalls")?.into_iter().map(|one| {
             let id = one.number("firewall")?;
-            match self.store.firewalls.contains_key(&id) {
-                true => Ok(id),
-                false => Err(HetznerRefusal::not_found("firewall", id)),
+            if self.store.firewalls.contains_key(&id) {
+                Ok(id)
+            } else {
+                Err(HetznerRefusal::not_found("firewall", id))
             }
         });
         each.collect()
@@ -255,9 +256,10 @@ impl FakeHetzner {
         let part = |share: f64| Span((build.0 as f64 * share) as u64);
         let on = ("server", id);
         let starts = order.starts;
-        let effect = match good {
-            true => HetznerEffect::Created { server: id, starts },
-            false => HetznerEffect::Failed { server: id },
+        let effect = if good {
+            HetznerEffect::Created { server: id, starts }
+        } else {
+            HetznerEffect::Failed { server: id }
         };
         // The disk takes most of the time; networks and power follow.
         let made = self.begin(context.now, "create_server", &[on], part(0.6), effect);

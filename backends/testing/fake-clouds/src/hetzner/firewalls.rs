@@ -256,17 +256,18 @@ impl FakeHetzner {
                 }
                 FirewallScope::Selector(_) => false,
             };
-            return Err(match by_selector {
-                true => HetznerRefusal::new(
+            return Err(if by_selector {
+                HetznerRefusal::new(
                     422,
                     "firewall_managed_by_label_selector",
                     "the firewall is applied by a label selector",
-                ),
-                false => HetznerRefusal::new(
+                )
+            } else {
+                HetznerRefusal::new(
                     404,
                     "firewall_resource_not_found",
                     "the firewall is not applied to this resource",
-                ),
+                )
             });
         }
         let mut actions = Vec::new();

@@ -55,9 +55,10 @@ impl FakeHetzner {
         kind: &str,
         except: Option<u64>,
     ) -> HetznerResult<()> {
-        match all.any(|base| base.name == name && Some(base.id) != except) {
-            true => Err(HetznerRefusal::taken(kind, "name")),
-            false => Ok(()),
+        if all.any(|base| base.name == name && Some(base.id) != except) {
+            Err(HetznerRefusal::taken(kind, "name"))
+        } else {
+            Ok(())
         }
     }
 

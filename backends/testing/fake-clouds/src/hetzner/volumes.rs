@@ -120,9 +120,10 @@ impl FakeHetzner {
 
     fn show_volume(&self, volume: &HetznerVolume) -> Value {
         let (base, id) = (&volume.base, volume.base.id);
-        let status = match self.locked(("volume", id)) {
-            true => "creating",
-            false => "available",
+        let status = if self.locked(("volume", id)) {
+            "creating"
+        } else {
+            "available"
         };
         json!({
             "id": id,

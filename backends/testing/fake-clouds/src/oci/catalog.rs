@@ -74,9 +74,10 @@ impl OciCall<'_, '_> {
 
     /// Every image OCID of the region exists, so that manifests for real tenancies can be rehearsed.
     pub(super) fn image(&self, id: &str) -> JsonResult<Value> {
-        match id.starts_with("ocid1.image.") && self.is_here(id) {
-            true => Ok(json!({"id": id, "lifecycleState": "AVAILABLE"})),
-            false => Err(JsonRefusal::new(404, "The image was not found.")),
+        if id.starts_with("ocid1.image.") && self.is_here(id) {
+            Ok(json!({"id": id, "lifecycleState": "AVAILABLE"}))
+        } else {
+            Err(JsonRefusal::new(404, "The image was not found."))
         }
     }
 

@@ -229,12 +229,13 @@ impl FakeOpenStack {
             }
             found.push(id.clone());
         }
-        match found.is_empty() {
-            true => refused(
+        if found.is_empty() {
+            refused(
                 400,
                 "'networks' is a required property, with ports or networks",
-            ),
-            false => Ok(found),
+            )
+        } else {
+            Ok(found)
         }
     }
 

@@ -59,10 +59,7 @@ impl FakeOpenStack {
         self.object("security_group", &rule["security_group_id"])?;
         let invalid = |why: &str| Err(OpenStackRefusal::of(400, why));
         let peer = rule["remote_ip_prefix"].as_str().unwrap_or_default();
-        let family = match peer.contains(':') {
-            true => "IPv6",
-            false => "IPv4",
-        };
+        let family = if peer.contains(':') { "IPv6" } else { "IPv4" };
         if !peer.is_empty() && rule["ethertype"] != family {
             return invalid("Conflicting value ethertype for CIDR.");
         }
@@ -83,13 +80,14 @@ impl FakeOpenStack {
             return invalid("Must also specify protocol if port range is given.");
         }
         let mut others = self.store.all("security_group_rule");
-        match others.any(|other| SAME.iter().all(|name| other[*name] == rule[*name])) {
-            true => Err(OpenStackRefusal::named(
+        if others.any(|other| SAME.iter().all(|name| other[*name] == rule[*name])) {
+            Err(OpenStackRefusal::named(
                 409,
                 "SecurityGroupRuleExists",
                 "Security group rule already exists.",
-            )),
-            false => Ok(()),
+            ))
+        } else {
+            Ok(())
         }
     }
 }

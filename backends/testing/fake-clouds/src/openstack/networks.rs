@@ -81,12 +81,13 @@ fn set(kind: &str, object: &mut Value, given: &Value) -> OpenStackResult<()> {
         object[name.as_str()] = value.clone();
     }
     let description = object["description"].as_str();
-    match description.is_some_and(|text| text.chars().count() <= 255) {
-        true => Ok(()),
-        false => Err(OpenStackRefusal::of(
+    if description.is_some_and(|text| text.chars().count() <= 255) {
+        Ok(())
+    } else {
+        Err(OpenStackRefusal::of(
             400,
             "Invalid input for description. Reason: it exceeds maximum length of 255.",
-        )),
+        ))
     }
 }
 

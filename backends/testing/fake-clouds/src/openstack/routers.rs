@@ -16,12 +16,13 @@ impl FakeOpenStack {
         if gateway.is_null() {
             return Ok(());
         }
-        match self.object("network", gateway)?["router:external"] == true {
-            true => Ok(()),
-            false => Err(OpenStackRefusal::of(
+        if self.object("network", gateway)?["router:external"] == true {
+            Ok(())
+        } else {
+            Err(OpenStackRefusal::of(
                 400,
                 format!("Bad router request: Network {gateway} is not an external network."),
-            )),
+            ))
         }
     }
 

@@ -15,12 +15,11 @@ pub(super) async fn follow(shared: Arc<FakeCloudState>, host: Arc<dyn MachineHos
     let mut running = BTreeSet::new();
     let mut closed = false;
     loop {
-        let wanted = match closed {
-            true => Vec::new(),
-            false => {
-                let now = shared.clock.now();
-                shared.world().vendor.machines(now)
-            }
+        let wanted = if closed {
+            Vec::new()
+        } else {
+            let now = shared.clock.now();
+            shared.world().vendor.machines(now)
         };
         match next_change(wanted, &running) {
             Some(MachineChange::Start(machine)) => {

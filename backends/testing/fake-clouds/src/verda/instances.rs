@@ -151,9 +151,10 @@ pub(super) fn create(
         .iter()
         .map(|it| it.add(store, context, Some(&id)))
         .collect();
-    let end = match succeeds {
-        true => json!({"status": "running", "ip": store.account.public_address(number)}),
-        false => json!({"status": "installation_failed"}),
+    let end = if succeeds {
+        json!({"status": "running", "ip": store.account.public_address(number)})
+    } else {
+        json!({"status": "installation_failed"})
     };
     let instance = store.get_mut(INSTANCE, &id)?;
     instance.body["os_volume_id"] = json!(volumes[0]);

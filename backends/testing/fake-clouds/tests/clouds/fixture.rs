@@ -152,9 +152,10 @@ impl<V: cloud::VendorApi> VendorFixture<V> {
 
     /// The network and the firewall that machines need, if the vendor has them.
     pub(crate) fn foundation(&self, public_ports: &[u16]) -> Vec<Arc<Resource>> {
-        match cloud::has_networks::<V>() {
-            true => vec![self.network(), self.firewall(public_ports)],
-            false => Vec::new(),
+        if cloud::has_networks::<V>() {
+            vec![self.network(), self.firewall(public_ports)]
+        } else {
+            Vec::new()
         }
     }
 

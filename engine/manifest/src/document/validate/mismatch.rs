@@ -114,11 +114,12 @@ impl<'s> SchemaValidator<'s> {
             }
             "string" if (takes("integer") || takes("number")) && is_number(text) => {
                 // A value that is joined from variables is text also without quotes.
-                match node.span.end == node.span.start + text.len() + 2 {
-                    true => format!("remove the quotes: {text}"),
-                    false => format!(
+                if node.span.end == node.span.start + text.len() + 2 {
+                    format!("remove the quotes: {text}")
+                } else {
+                    format!(
                         "write {text} without quotes, here or as the value of a single variable"
-                    ),
+                    )
                 }
             }
             "string" if takes("boolean") => match boolean_for_word(text) {

@@ -51,9 +51,12 @@ impl Variables<'_> {
         variables.read_environment(sources);
         let is_alone = layers.len() == 1;
         for (layer, has_variables) in layers.iter_mut().zip(has_variables) {
-            each_reference(&mut layer.root, &mut |node| match has_variables {
-                true => variables.replace(node),
-                false => variables.report_text(node, is_alone),
+            each_reference(&mut layer.root, &mut |node| {
+                if has_variables {
+                    variables.replace(node)
+                } else {
+                    variables.report_text(node, is_alone)
+                }
             });
         }
         variables.report_unused();
@@ -237,10 +240,10 @@ fn each_reference(node: &mut YamlNode, visit: &mut dyn FnMut(&mut YamlNode)) {
 /// would remove a field.
 fn scalar_of(text: &str, span: TextSpan) -> YamlNode {
     let quoted = text.strip_prefix('"').and_then(|it| it.strip_suffix('"'));
-    let style = match quoted.is_some() || YamlScalar::of(text, YamlStyle::Plain) == YamlScalar::Null
-    {
-        true => YamlStyle::Quoted,
-        false => YamlStyle::Plain,
+    let style = if quoted.is_some() || YamlScalar::of(text, YamlStyle::Plain) == YamlScalar::Null {
+        YamlStyle::Quoted
+    } else {
+        YamlStyle::Plain
     };
     let text = quoted.unwrap_or(text).to_owned();
     let value = YamlValue::Scalar { text, style };

@@ -130,9 +130,10 @@ impl MaintenanceWindow {
     pub fn opening(&self, opens_s: u64) -> String {
         let day = Weekday::ALL[(self.second_of_week(opens_s) / DAY_S) as usize];
         let (start, offset) = (self.start, self.utc_offset);
-        match is_utc(&offset) {
-            true => format!("on {day} at {start} UTC"),
-            false => format!("on {day} at {start} (UTC{offset})"),
+        if is_utc(&offset) {
+            format!("on {day} at {start} UTC")
+        } else {
+            format!("on {day} at {start} (UTC{offset})")
         }
     }
 

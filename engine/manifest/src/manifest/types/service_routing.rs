@@ -59,9 +59,10 @@ impl Cluster {
 
     /// The routing of a Service that has no setting of its own.
     fn default_routing(&self) -> ServiceRouting {
-        match self.prefers_same_provider() {
-            true => ServiceRouting::PreferSameProvider,
-            false => ServiceRouting::AnyPod,
+        if self.prefers_same_provider() {
+            ServiceRouting::PreferSameProvider
+        } else {
+            ServiceRouting::AnyPod
         }
     }
 

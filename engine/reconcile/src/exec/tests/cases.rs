@@ -82,9 +82,12 @@ fn slow_boot_does_not_use_up_attempts() {
         plan(vec![visit])
     };
     let up_after = |calls: usize| {
-        let mut world = TestWorld::new(move |_, nth| match nth < calls {
-            true => error(ErrorClass::Retryable),
-            false => fine(),
+        let mut world = TestWorld::new(move |_, nth| {
+            if nth < calls {
+                error(ErrorClass::Retryable)
+            } else {
+                fine()
+            }
         });
         let begun = world.now;
         let summary = drive(&mut world, &prepare());
@@ -516,9 +519,12 @@ fn settled_step_starts_after_a_failure() {
     let mut second = step(machine(2), Verb::Create, provider("htz"), &[]);
     second.settled = vec![0, 1];
     let plan = plan(vec![first, skipped, second]);
-    let mut world = TestWorld::new(|call, _| match call.target == machine(0) {
-        true => error(ErrorClass::Quota),
-        false => fine(),
+    let mut world = TestWorld::new(|call, _| {
+        if call.target == machine(0) {
+            error(ErrorClass::Quota)
+        } else {
+            fine()
+        }
     });
     let summary = drive(&mut world, &plan);
     assert_eq!(

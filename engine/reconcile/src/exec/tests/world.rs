@@ -263,9 +263,10 @@ impl TestWorld {
                         before.resource
                     );
                 }
-                let ends = match step.settled.is_empty() {
-                    true => Vec::new(),
-                    false => self.ends(plan),
+                let ends = if step.settled.is_empty() {
+                    Vec::new()
+                } else {
+                    self.ends(plan)
                 };
                 for before in &step.settled {
                     let title = plan.steps[*before as usize].title();

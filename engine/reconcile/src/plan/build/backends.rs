@@ -120,9 +120,10 @@ impl PlanBuilder<'_> {
         let (mut first, mut last) = (forwards.clone(), forwards.clone());
         let (mut joins, mut drops_api_servers) = (Vec::new(), false);
         for (at, forward) in forwards.iter().enumerate() {
-            let old = match forward.api {
-                true => self.old_api_servers(),
-                false => self.old_workers(forward, &mut joins),
+            let old = if forward.api {
+                self.old_api_servers()
+            } else {
+                self.old_workers(forward, &mut joins)
             };
             drops_api_servers |= forward.api && !old.replaced.is_empty();
             [first[at].backends, last[at].backends] = old.lists(&forward.backends);

@@ -18,9 +18,10 @@ impl PlanBuilder<'_> {
         match &access.filter {
             HostFirewall::Closed if own || unfiltered => {
                 let open = open_ports(access).join(", ");
-                let pods = match access.metadata {
-                    true => "",
-                    false => "; its pods cannot reach the cloud's metadata service",
+                let pods = if access.metadata {
+                    ""
+                } else {
+                    "; its pods cannot reach the cloud's metadata service"
                 };
                 Some(format!(
                     "the host firewall will allow inbound traffic only for {open}{pods}"
@@ -48,13 +49,13 @@ impl PlanBuilder<'_> {
 
 fn open_ports(access: &MachineAccess) -> Vec<String> {
     let fixed = ["SSH", "the mesh"].map(str::to_owned);
-    let ports = access
-        .ports
-        .iter()
-        .map(|open| match open.protocol.is_tcp() {
-            true => open.port.to_string(),
-            false => format!("{}/udp", open.port),
-        });
+    let ports = access.ports.iter().map(|open| {
+        if open.protocol.is_tcp() {
+            open.port.to_string()
+        } else {
+            format!("{}/udp", open.port)
+        }
+    });
     let public = access.public_ports.iter().map(ToString::to_string);
     fixed.into_iter().chain(ports).chain(public).collect()
 }

@@ -73,9 +73,10 @@ impl<'a> PlanBuilder<'a> {
                 self.draft.postpone(id, why);
             } else if let Some(why) = obstacle.clone().filter(|_| needs_health) {
                 // Another plan follows one that has steps.
-                match self.draft.is_empty() {
-                    true => self.draft.block(&id, why),
-                    false => self.draft.postpone(id, why),
+                if self.draft.is_empty() {
+                    self.draft.block(&id, why)
+                } else {
+                    self.draft.postpone(id, why)
                 }
             } else if let Some(step) = self.update_host_settings(machine.node) {
                 if let Some(host) = self.draft.creating_step(&machine.node.id.child("host")) {
@@ -133,9 +134,10 @@ impl<'a> PlanBuilder<'a> {
     fn update_host_settings(&mut self, node: &Node) -> Option<StepRef> {
         let (settings, none) = (self.wanted_host_settings(node), NodeSettings::default());
         let reported = self.reported_host_settings(node).unwrap_or(&none);
-        let why = match is_unfinished(reported) {
-            true => "its last update did not finish".to_owned(),
-            false => format!("{DIFFERS}: {}", settings.changes_since(reported)?),
+        let why = if is_unfinished(reported) {
+            "its last update did not finish".to_owned()
+        } else {
+            format!("{DIFFERS}: {}", settings.changes_since(reported)?)
         };
         let resource = Arc::new(Resource {
             id: settings_id(node),

@@ -182,9 +182,10 @@ impl PlanBuilder<'_> {
 
     /// None for a machine that is no node, such as that of a load balancer.
     fn drain_for_reboot(&mut self, machine: &ResourceId) -> Option<StepRef> {
-        let (kind, name) = match self.index.node(machine)?.control_plane {
-            true => (Kind::ControlPlane, "control-plane"),
-            false => (Kind::Worker, "worker"),
+        let (kind, name) = if self.index.node(machine)?.control_plane {
+            (Kind::ControlPlane, "control-plane")
+        } else {
+            (Kind::Worker, "worker")
         };
         let target = (&machine.child(name), kind, "");
         let why = "its pods are evicted before the reboot";

@@ -49,9 +49,10 @@ impl PlanBuilder<'_> {
         let firewall = matches!(resource.spec, ResourceSpec::Firewall { .. });
         if listed.fingerprint != resource.spec.fingerprint() {
             // Says what opens and what closes.
-            let why = match firewall && !drift.is_empty() {
-                true => format!("{DIFFERS}: {fields}"),
-                false => DIFFERS.to_owned(),
+            let why = if firewall && !drift.is_empty() {
+                format!("{DIFFERS}: {fields}")
+            } else {
+                DIFFERS.to_owned()
             };
             self.draft.step(Verb::Update, resource, &why);
         } else if is_only_closed(&resource.spec, listed) {

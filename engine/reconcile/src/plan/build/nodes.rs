@@ -104,9 +104,10 @@ impl PlanBuilder<'_> {
             let first = node_deleted.unwrap_or(delete);
             self.take_turn(&node.id, Disruption::Destroy, first, delete);
             let gone = self.await_deletion(&node.id, &node.provider, delete);
-            before.push(match node_goes_last {
-                true => self.delete_node_last(&node.id, gone),
-                false => gone,
+            before.push(if node_goes_last {
+                self.delete_node_last(&node.id, gone)
+            } else {
+                gone
             });
         }
         let forgotten = self.forget_storage_node(&node.id, &before);

@@ -122,12 +122,13 @@ impl PlanBuilder<'_> {
                 }
             };
             before.extend(self.draft.creating_step(&id));
-            let why = match ports.api {
-                true => format!(
+            let why = if ports.api {
+                format!(
                     "closes port {API_PORT} of the control plane nodes; replace kubeconfigs that \
                      use it with `quorate kubeconfig`"
-                ),
-                false => "closes the ports of the removed machines".to_owned(),
+                )
+            } else {
+                "closes the ports of the removed machines".to_owned()
             };
             let close = self.draft.step(Verb::Update, self.desired(&id), &why);
             for step in before {

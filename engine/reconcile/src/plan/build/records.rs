@@ -45,9 +45,10 @@ impl PlanBuilder<'_> {
             let has_only_new = verb == Verb::Update && !machines.iter().any(has_balancer);
             let parts = machines.iter().flat_map(|it| self.parts_of_balancer(it));
             for balancer in parts.collect::<Vec<_>>() {
-                match has_only_new {
-                    true => self.after_creation(step, &balancer),
-                    false => self.after_attempt(step, &balancer),
+                if has_only_new {
+                    self.after_creation(step, &balancer)
+                } else {
+                    self.after_attempt(step, &balancer)
                 }
             }
         }

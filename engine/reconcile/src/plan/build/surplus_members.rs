@@ -150,9 +150,10 @@ impl<'a> PlanBuilder<'a> {
             }
             for step in rerouted {
                 // A node whose proxy has only the old API servers would lose them all.
-                match !keeps_api_server && self.draft.get(*step).kind == Kind::ApiProxy {
-                    true => self.draft.after(move_leader, *step),
-                    false => self.draft.after_end(move_leader, *step),
+                if !keeps_api_server && self.draft.get(*step).kind == Kind::ApiProxy {
+                    self.draft.after(move_leader, *step)
+                } else {
+                    self.draft.after_end(move_leader, *step)
                 }
             }
             self.draft.serialise(move_leader);

@@ -261,10 +261,12 @@ impl PlanBuilder<'_> {
         id: &ResourceId,
         last_update: Option<StepRef>,
     ) -> Option<StepRef> {
-        let drain = match self.needs_drain(id) {
-            true => self.drain_for_upgrade(id, Kind::ControlPlane),
-            false if self.is_node(id) => self.drain_for_taint(id)?,
-            false => return None,
+        let drain = if self.needs_drain(id) {
+            self.drain_for_upgrade(id, Kind::ControlPlane)
+        } else if self.is_node(id) {
+            self.drain_for_taint(id)?
+        } else {
+            return None;
         };
         if let Some(last) = last_update {
             self.draft.after(drain, last);
@@ -318,16 +320,19 @@ impl PlanBuilder<'_> {
             let control_plane = self
                 .draft
                 .creating_step(&id.machine().child("control-plane"));
-            let drain = match self.changes_version(&id) {
-                true => Some(self.drain_for_upgrade(&id, Kind::Worker)),
-                false if control_plane.is_none() => self.drain_for_taint(&id),
-                false => None,
+            let drain = if self.changes_version(&id) {
+                Some(self.drain_for_upgrade(&id, Kind::Worker))
+            } else if control_plane.is_none() {
+                self.drain_for_taint(&id)
+            } else {
+                None
             };
             if let Some(drain) = drain {
                 // Pods that a taint evicts go to other pools.
-                let joins = match self.gets_taint(&id.machine()) {
-                    true => &mut all_joins,
-                    false => joins.entry(self.pool_of(*step)).or_default(),
+                let joins = if self.gets_taint(&id.machine()) {
+                    &mut all_joins
+                } else {
+                    joins.entry(self.pool_of(*step)).or_default()
                 };
                 self.order_drain(drain, *step, joins, last_control_plane_update);
             } else if self.changes_kubelet(*step) {

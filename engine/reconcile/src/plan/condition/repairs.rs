@@ -75,9 +75,10 @@ impl<'a> CommonCauses<'a> {
                 others.silent += count.silent;
             }
         }
-        let place = match at_providers.is_empty() {
-            true => "of the cluster",
-            false => "at the other providers",
+        let place = if at_providers.is_empty() {
+            "of the cluster"
+        } else {
+            "at the other providers"
         };
         Self {
             elsewhere: too_many(others, place),
@@ -132,9 +133,10 @@ pub(super) fn reason_to_keep_replicas(
         let why = "the cluster is unreachable, and the node may have the last replica of a volume";
         return may_have_data.then(|| why.to_owned());
     };
-    let disruption = match exists {
-        true => Disruption::Destroy,
-        false => Disruption::Forget,
+    let disruption = if exists {
+        Disruption::Destroy
+    } else {
+        Disruption::Forget
     };
     match data_guard.allow(&node.id, disruption, consent) {
         Ok(_) => None,
@@ -145,9 +147,10 @@ pub(super) fn reason_to_keep_replicas(
             None
         }
         Err(refusal) => {
-            let what = match exists {
-                true => "cannot be replaced",
-                false => "the machine is gone, and cannot be recreated",
+            let what = if exists {
+                "cannot be replaced"
+            } else {
+                "the machine is gone, and cannot be recreated"
             };
             Some(format!("{what}: {}", refusal.with_way_out(&node.id)))
         }

@@ -42,9 +42,10 @@ impl PlayedRun<'_> {
         let mut faults = self.evidence.injected.iter().rev();
         let fault = faults.find(|fault| fault.from <= last.end);
         let after = fault.map_or(String::new(), |fault| {
-            let start = match faults.any(|it| it.from == fault.from) {
-                true => "the faults began".to_owned(),
-                false => format!("\"{}\"", fault.label),
+            let start = if faults.any(|it| it.from == fault.from) {
+                "the faults began".to_owned()
+            } else {
+                format!("\"{}\"", fault.label)
             };
             format!(
                 ", the last one {} after {start}",

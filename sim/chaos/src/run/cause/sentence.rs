@@ -36,9 +36,10 @@ impl PlayedRun<'_> {
                 let who = self
                     .way_to(name, used)
                     .unwrap_or(format!("{name} is degraded:"));
-                match episode.is_over {
-                    true => format!("{who} {text}, after {length}"),
-                    false => format!("{who} {text}"),
+                if episode.is_over {
+                    format!("{who} {text}, after {length}")
+                } else {
+                    format!("{who} {text}")
                 }
             }
             ObstacleKind::Entry(_) | ObstacleKind::Leader if episode.is_over => {

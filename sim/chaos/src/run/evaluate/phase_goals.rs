@@ -44,9 +44,10 @@ fn outcome(phase: &ScenarioPhase, goal: PhaseGoal, played: &PlayedPhase) -> Expe
         return without_value(name, Verdict::Skipped, reason);
     }
     let took = played.to.since(played.from);
-    let (verdict, detail) = match took < phase.duration.0 {
-        true => (Verdict::Pass, took.to_string()),
-        false => (Verdict::FailLiveness, "timed out".to_owned()),
+    let (verdict, detail) = if took < phase.duration.0 {
+        (Verdict::Pass, took.to_string())
+    } else {
+        (Verdict::FailLiveness, "timed out".to_owned())
     };
     ExpectationOutcome {
         name,

@@ -21,9 +21,10 @@ pub(super) fn population(clients: &Clients, site: u16, kind: RequestKind) -> Pop
         tls: clients.tls,
         work: clients.work.0,
         connect_timeout: clients.connect_timeout.map(|timeout| timeout.0),
-        happy_eyeballs: match clients.happy_eyeballs {
-            true => HappyEyeballs::DualStack { delay: HEAD_START },
-            false => HappyEyeballs::Off,
+        happy_eyeballs: if clients.happy_eyeballs {
+            HappyEyeballs::DualStack { delay: HEAD_START }
+        } else {
+            HappyEyeballs::Off
         },
         ..PopulationSettings::default()
     }

@@ -57,9 +57,10 @@ impl ModelRun<'_> {
     /// How much longer than usual caches can hide the loss of names that lasts now.
     pub(super) fn caching_left(&self) -> Span {
         let clients = &self.prepared.scenario.clients;
-        match clients.iter().any(|clients| clients.caches) {
-            true => longer_caching(&self.manifest.spec, &self.world.lost_name_providers()),
-            false => Span::ZERO,
+        if clients.iter().any(|clients| clients.caches) {
+            longer_caching(&self.manifest.spec, &self.world.lost_name_providers())
+        } else {
+            Span::ZERO
         }
     }
 

@@ -113,9 +113,10 @@ impl ModelRun<'_> {
             format!("{at}: {}", violation.text)
         };
         let texts: Vec<String> = broken.map(text).collect();
-        let verdict = match texts.is_empty() {
-            true => Verdict::Pass,
-            false => Verdict::FailSafety,
+        let verdict = if texts.is_empty() {
+            Verdict::Pass
+        } else {
+            Verdict::FailSafety
         };
         check(format!("safety: {name}"), verdict, texts.join("; "))
     }

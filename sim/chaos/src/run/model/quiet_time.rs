@@ -96,9 +96,10 @@ impl ModelRun<'_> {
         timeline.skip_time(span);
         self.quiet.skipped_at = now;
         // Before what is planned, only a condition is checked: at intervals of the clock.
-        match until < planned {
-            true => until,
-            false => timeline.next_planned(),
+        if until < planned {
+            until
+        } else {
+            timeline.next_planned()
         }
     }
 

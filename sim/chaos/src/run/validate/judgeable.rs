@@ -87,9 +87,10 @@ impl ScenarioValidator<'_> {
 /// How many seconds of a phase are played at least.
 fn least_played(phase: &ScenarioPhase) -> u64 {
     let seconds = phase.duration.0.as_secs();
-    match phase.skip_quiet_time {
-        true => seconds / 86_400 * CALM.as_secs(),
-        false => seconds,
+    if phase.skip_quiet_time {
+        seconds / 86_400 * CALM.as_secs()
+    } else {
+        seconds
     }
 }
 

@@ -92,9 +92,10 @@ fn whole_run(check: &mut LimitCheck<'_>, scenario: &Scenario) {
     let (mut whole, mut simulated) = (Span::ZERO, Span::ZERO);
     for phase in &scenario.phases {
         whole += phase.duration.0;
-        simulated += match phase.skip_quiet_time {
-            true => phase.duration.0.min(BUSY),
-            false => phase.duration.0,
+        simulated += if phase.skip_quiet_time {
+            phase.duration.0.min(BUSY)
+        } else {
+            phase.duration.0
         };
     }
     let root = Path::root();

@@ -236,9 +236,10 @@ impl ScenarioValidator<'_> {
 
 fn numbers(pool: &NodePool) -> impl Iterator<Item = u32> {
     let hosts: Vec<u32> = pool.numbered_hosts().map(|(number, _)| number).collect();
-    let made = match hosts.is_empty() {
-        true => pool.node_range().1 as u32,
-        false => 0,
+    let made = if hosts.is_empty() {
+        pool.node_range().1 as u32
+    } else {
+        0
     };
     hosts.into_iter().chain(1..=made)
 }

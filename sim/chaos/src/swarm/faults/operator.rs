@@ -32,9 +32,10 @@ pub(super) fn credentials(draws: &mut FaultDraws<'_>) -> Option<Value> {
 /// Machines run, and Quorate cannot log in to them.
 pub(super) fn broken_login(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let verb = draws.pick(&["node.login-refused", "node.ssh-down"])?;
-    let target = match draws.rng.chance(0.8) {
-        true => draws.target(None)?,
-        false => json!({"pick": draws.pick(&["majority", "all"])?}),
+    let target = if draws.rng.chance(0.8) {
+        draws.target(None)?
+    } else {
+        json!({"pick": draws.pick(&["majority", "all"])?})
     };
     Some(json!({"do": verb, "where": target}))
 }

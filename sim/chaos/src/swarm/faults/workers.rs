@@ -27,8 +27,9 @@ pub(super) fn lost_worker(draws: &mut FaultDraws<'_>) -> Option<Value> {
 /// A worker runs, and a part of it does not work: Kubernetes and the storage see different things.
 pub(super) fn sick_worker(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let target = json!({"role": "worker", "pick": "one"});
-    Some(match draws.rng.chance(0.5) {
-        true => json!({"do": "pods.partition", "where": target}),
-        false => json!({"do": "process.pause", "process": "kubelet", "where": target}),
+    Some(if draws.rng.chance(0.5) {
+        json!({"do": "pods.partition", "where": target})
+    } else {
+        json!({"do": "process.pause", "process": "kubelet", "where": target})
     })
 }

@@ -25,9 +25,10 @@ pub(super) fn boxes(nodes: &[NodePlace]) -> Boxes {
             None => format!("no {what} label"),
         };
         let pool = named(&node.pool, &pools, "pool");
-        let (row, name) = match nodes.len() <= SINGLE_NODES {
-            true => (pool, node.name.clone()),
-            false => (String::new(), pool),
+        let (row, name) = if nodes.len() <= SINGLE_NODES {
+            (pool, node.name.clone())
+        } else {
+            (String::new(), pool)
         };
         let slot = PictureSlot::Node {
             provider: named(&node.zone, &zones, "zone"),

@@ -134,9 +134,12 @@ impl<'m, 'a> Builder<'m, 'a> {
         declared: &Declared,
         found: Vec<Edge>,
     ) {
-        let qualified = |text: &str| match text.contains('/') {
-            true => text.to_owned(),
-            false => format!("{namespace}/{text}"),
+        let qualified = |text: &str| {
+            if text.contains('/') {
+                text.to_owned()
+            } else {
+                format!("{namespace}/{text}")
+            }
         };
         let mut edges = Vec::new();
         for text in &declared.depends_on {

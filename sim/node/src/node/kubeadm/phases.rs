@@ -125,9 +125,10 @@ impl SimNode {
                 }
             }
             KubeadmPhase::KubeletConfig => {
-                let config = match kubeadm.is_init() {
-                    true => kubeadm.document("KubeletConfiguration").to_string(),
-                    false => env.objects().value("kubelet-config", "kubelet").to_owned(),
+                let config = if kubeadm.is_init() {
+                    kubeadm.document("KubeletConfiguration").to_string()
+                } else {
+                    env.objects().value("kubelet-config", "kubelet").to_owned()
                 };
                 self.put(paths::KUBELET_CONFIG, &config);
             }

@@ -103,9 +103,10 @@ fn larger_disk(
         .find(|it| it.name == pool.provider)?
         .kind;
     if !is_local && kind.adds_disks() {
-        let operation = match pool.disks.is_empty() {
-            true => add(format!("{path}/disks"), json!([{"size": size}])),
-            false => add(format!("{path}/disks/0/size"), json!(size)),
+        let operation = if pool.disks.is_empty() {
+            add(format!("{path}/disks"), json!([{"size": size}]))
+        } else {
+            add(format!("{path}/disks/0/size"), json!(size))
         };
         return Some((format!("a disk of {size}"), vec![operation]));
     }

@@ -44,9 +44,10 @@ pub(super) fn new_dns_records(manifest: &Manifest, moves: &mut Vec<ManifestChang
             "healthCheck": {"interval": "10s", "threshold": 3, "timeout": "2s"}});
         let mut patch: Vec<PatchOperation> = place.new.into_iter().collect();
         // A manifest without names may have no list of them.
-        patch.push(match spec.dns.is_empty() {
-            true => add("/spec/dns", json!([name])),
-            false => add("/spec/dns/-", name),
+        patch.push(if spec.dns.is_empty() {
+            add("/spec/dns", json!([name]))
+        } else {
+            add("/spec/dns/-", name)
         });
         let part = ChangedPart::setting(format!("name of {}", balancer.name), text);
         moves.push(ManifestChange::new(part, patch));

@@ -49,13 +49,15 @@ pub fn provider_limits(manifest: &Manifest, data: &PlanningData) -> String {
         let names: Vec<String> = kinds.iter().map(ToString::to_string).collect();
         names.join(", ")
     });
-    let limit = match used.is_empty() {
-        true => "No new machines were considered".to_owned(),
-        false => format!("New machines were considered only at {used}"),
+    let limit = if used.is_empty() {
+        "No new machines were considered".to_owned()
+    } else {
+        format!("New machines were considered only at {used}")
     };
-    let cause = match unusable.is_empty() {
-        true => String::new(),
-        false => format!(" Quorate knows no region and image for new machines at {unusable}."),
+    let cause = if unusable.is_empty() {
+        String::new()
+    } else {
+        format!(" Quorate knows no region and image for new machines at {unusable}.")
     };
     format!("{limit}; use --provider to list all providers that you allow.{cause}")
 }

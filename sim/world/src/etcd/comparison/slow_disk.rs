@@ -84,9 +84,10 @@ pub fn slow_disk_writes(setting: &SlowDiskSetting, seed: u64, writes: u64) -> Sl
                     }
                 }
                 let took = (*at + wait).since(begun[*write as usize]);
-                let list = match *write < writes {
-                    true => &mut found.at_leader,
-                    false => &mut found.at_follower,
+                let list = if *write < writes {
+                    &mut found.at_leader
+                } else {
+                    &mut found.at_follower
                 };
                 list.push(took.0 as f64 / 1e6);
             }

@@ -220,9 +220,10 @@ impl RequestJourney {
     ) -> Option<Span> {
         let request = self.as_served(settings);
         let through = (settings.site, self.load_balancer, self.backend);
-        let handshake = match self.shakes_hands(settings) {
-            true => env.loss_delay(request, through, CallBytes::TLS_HANDSHAKE)?,
-            false => Span::ZERO,
+        let handshake = if self.shakes_hands(settings) {
+            env.loss_delay(request, through, CallBytes::TLS_HANDSHAKE)?
+        } else {
+            Span::ZERO
         };
         Some(handshake + env.loss_delay(request, through, settings.bytes)?)
     }

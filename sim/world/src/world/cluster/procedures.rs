@@ -93,9 +93,10 @@ impl SimCluster {
             ProcedureProgress::Asks(request) => self.take_request(env, number, request),
             ProcedureProgress::Ends(outcome) => {
                 self.calls.work.remove(&number);
-                match self.calls.open.contains_key(&number) {
-                    true => self.reply(env, number, outcome),
-                    false => self.restore_steps_ended(env, outcome),
+                if self.calls.open.contains_key(&number) {
+                    self.reply(env, number, outcome)
+                } else {
+                    self.restore_steps_ended(env, outcome)
                 }
             }
         }

@@ -78,9 +78,10 @@ impl SimCluster {
                 RunningRestore {
                     source,
                     onto,
-                    then: match heals {
-                        true => env.driver().mode(),
-                        false => Mode::Apply,
+                    then: if heals {
+                        env.driver().mode()
+                    } else {
+                        Mode::Apply
                     },
                     gives_up_at: Time::ZERO,
                     lost: None,

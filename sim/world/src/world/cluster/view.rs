@@ -61,9 +61,10 @@ impl WorldView<'_> {
         let member = |m: MemberId| {
             let learner = view.config.learners.contains(m);
             // As on real machines, a member counts if it is connected and knows the leader.
-            let near = match learner {
-                true => etcd.linked(at, m, now) && etcd.status(m).healthy,
-                false => view.connected.contains(m) && etcd.status(m).leader == leader,
+            let near = if learner {
+                etcd.linked(at, m, now) && etcd.status(m).healthy
+            } else {
+                view.connected.contains(m) && etcd.status(m).leader == leader
             };
             MemberView {
                 machine: machines[m.index()].clone(),

@@ -89,9 +89,10 @@ impl WorldView<'_> {
             name: database.replica_name(id.slot),
             machine: machine.clone(),
             volumes: vec![volume_name(id)],
-            state: match database.retiring.contains(&id.slot) {
-                true => ReplicaState::Retiring,
-                false => self.replica_state(id, &database.model),
+            state: if database.retiring.contains(&id.slot) {
+                ReplicaState::Retiring
+            } else {
+                self.replica_state(id, &database.model)
             },
             no_successor: self.why_no_successor(id, machine),
             retained: None,

@@ -203,9 +203,10 @@ impl SimOperator {
             journal: journal.len(),
             acceptance,
         });
-        task.manifest = match file.dropped.is_empty() {
-            true => Arc::clone(&file.meant),
-            false => Arc::new(without_pools(&file.meant, &file.dropped)),
+        task.manifest = if file.dropped.is_empty() {
+            Arc::clone(&file.meant)
+        } else {
+            Arc::new(without_pools(&file.meant, &file.dropped))
         };
         task.mode = self.service_mode;
         match process {

@@ -112,9 +112,10 @@ impl serving::ServingEnv for WorldServingEnv<'_> {
         let container = container.filter(|container| container.machine == machine);
         let is_down = self.is_without_primary(workload) || self.kube.lacks_quorum(&env, workload);
         let Some(container) = container.filter(|_| !is_down) else {
-            return match self.shared.runs(machine) && self.shared.is_open_for_pods(from, machine) {
-                true => RequestRoute::Refused,
-                false => RequestRoute::Silent,
+            return if self.shared.runs(machine) && self.shared.is_open_for_pods(from, machine) {
+                RequestRoute::Refused
+            } else {
+                RequestRoute::Silent
             };
         };
         let pod = ServingPod {
@@ -153,9 +154,10 @@ impl serving::ServingEnv for WorldServingEnv<'_> {
         let servers = shared.api_servers();
         let servers: Vec<EndpointId> = servers.filter(|at| near(at) && takes(at)).collect();
         let reads = servers.iter().filter_map(|endpoint| {
-            let way = match *endpoint == from {
-                true => Span::ZERO,
-                false => shared.net.base_rtt(from, *endpoint),
+            let way = if *endpoint == from {
+                Span::ZERO
+            } else {
+                shared.net.base_rtt(from, *endpoint)
             };
             Some(way + read_time(self.etcd, shared, *endpoint)?)
         });
@@ -168,9 +170,10 @@ impl serving::ServingEnv for WorldServingEnv<'_> {
             return ReadState::After(reads[at as usize] + own);
         }
         let limit = self.etcd.map(|etcd| etcd.options().request_timeout());
-        match limit.is_some_and(|limit| waited < limit) && !servers.is_empty() {
-            true => ReadState::Waits,
-            false => ReadState::Fails,
+        if limit.is_some_and(|limit| waited < limit) && !servers.is_empty() {
+            ReadState::Waits
+        } else {
+            ReadState::Fails
         }
     }
 

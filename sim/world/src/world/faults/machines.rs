@@ -34,9 +34,12 @@ impl WorldView<'_> {
         let kills = fault.verb == FaultVerb::ProcessKill;
         let target = fault.target.clone().unwrap_or_default();
         let machines = self.pick_machines(&target, Some(process), rng);
-        let step = |machine: &ResourceId| match kills {
-            true => FaultStep::KillProcess(self.endpoint_of(machine), process),
-            false => FaultStep::Freeze(self.endpoint_of(machine), process),
+        let step = |machine: &ResourceId| {
+            if kills {
+                FaultStep::KillProcess(self.endpoint_of(machine), process)
+            } else {
+                FaultStep::Freeze(self.endpoint_of(machine), process)
+            }
         };
         let what = if kills { "killed" } else { "paused" };
         Some(FaultPlan::on_each(

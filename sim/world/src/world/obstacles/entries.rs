@@ -127,12 +127,13 @@ impl EntryPoint<'_> {
         let (lost, is_all) = self.lost_of(&backends);
         is_all.then(|| {
             let text = format!("{} has no backend left: {}", self.name, are_lost(&lost));
-            match role.target_pools.is_empty() {
-                true => (text, self.world.pool_path(lost[0])),
-                false => (
+            if role.target_pools.is_empty() {
+                (text, self.world.pool_path(lost[0]))
+            } else {
+                (
                     text,
                     self.path.field("roles").index(at).field("targetPools"),
-                ),
+                )
             }
         })
     }

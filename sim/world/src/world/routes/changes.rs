@@ -22,9 +22,10 @@ impl SimWorld {
             CloudEffect::MachineDown { machine, hard } => self.machine_down(&machine, hard),
             CloudEffect::MachineGone { machine, deleted } => {
                 self.machine_down(&machine, true);
-                let cause = match deleted {
-                    true => DiskLoss::Ordered,
-                    false => DiskLoss::Fault,
+                let cause = if deleted {
+                    DiskLoss::Ordered
+                } else {
+                    DiskLoss::Fault
                 };
                 self.lose_disk(&machine, cause);
             }
@@ -111,9 +112,12 @@ impl SimWorld {
             .machine(endpoint)
             .and_then(|machine| machine.member);
         if let Some(member) = member {
-            self.with_etcd(|etcd, env| match hard {
-                true => etcd.crash(env, member),
-                false => etcd.stop(env, member),
+            self.with_etcd(|etcd, env| {
+                if hard {
+                    etcd.crash(env, member)
+                } else {
+                    etcd.stop(env, member)
+                }
             });
         }
         self.shared.set_power(endpoint, MachineRunState::Off);
@@ -144,9 +148,12 @@ impl SimWorld {
             .machine(endpoint)
             .and_then(|machine| machine.member)
         {
-            self.with_etcd(|etcd, env| match on {
-                true => etcd.pause(env, member),
-                false => etcd.resume(env, member),
+            self.with_etcd(|etcd, env| {
+                if on {
+                    etcd.pause(env, member)
+                } else {
+                    etcd.resume(env, member)
+                }
             });
         }
         self.paths_changed();

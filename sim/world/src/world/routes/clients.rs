@@ -21,12 +21,13 @@ impl SimWorld {
         });
         let number = self.shared.sites.len() as u16;
         self.shared.sites.push(endpoint);
-        let mut settings = match site.caches {
-            true => ResolverSettings {
+        let mut settings = if site.caches {
+            ResolverSettings {
                 site: number,
                 ..ResolverSettings::default()
-            },
-            false => ResolverSettings::uncached(number),
+            }
+        } else {
+            ResolverSettings::uncached(number)
         };
         if site.strict_ttl {
             settings.extending_share = 0.0;

@@ -235,9 +235,10 @@ impl SimWorld {
         let had_some = self.shared.net.has_relays();
         self.shared.net.set_relays(machine, relays);
         if self.shared.net.has_relays() != had_some {
-            let text = match had_some {
-                true => "the mesh no longer relays traffic",
-                false => "the mesh relays traffic around failed links",
+            let text = if had_some {
+                "the mesh no longer relays traffic"
+            } else {
+                "the mesh relays traffic around failed links"
             };
             self.shared.note(TimelineTrack::Entry, text);
         }

@@ -86,9 +86,10 @@ impl SimWorld {
     pub(in crate::world) fn interrupt(&mut self, endpoint: EndpointId, reboots: bool) {
         let machine = self.shared.machine(endpoint).expect("it runs");
         let (id, label) = (machine.id.clone(), &machine.label);
-        let text = match reboots {
-            true => format!("{label} reboots in the middle of a procedure"),
-            false => format!("orchestrator crashes in the middle of a procedure on {label}"),
+        let text = if reboots {
+            format!("{label} reboots in the middle of a procedure")
+        } else {
+            format!("orchestrator crashes in the middle of a procedure on {label}")
         };
         self.shared.note(TimelineTrack::Fault, text);
         self.monitor.reach(Sometimes::ProcedureInterrupted);

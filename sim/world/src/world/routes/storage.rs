@@ -42,9 +42,12 @@ impl SimWorld {
             machine,
             place: [&node.provider, &node.region, &node.zone].map(String::clone),
             takes_pods: node.takes_pods(),
-            room: pool.and_then(|pool| match cluster.stores_volumes(pool) {
-                true => cluster.volume_room(pool).bytes(),
-                false => Some(0),
+            room: pool.and_then(|pool| {
+                if cluster.stores_volumes(pool) {
+                    cluster.volume_room(pool).bytes()
+                } else {
+                    Some(0)
+                }
             }),
             local_room: with_local.and_then(|pool| cluster.separate_local_room(pool)),
         });

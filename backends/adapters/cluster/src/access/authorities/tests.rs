@@ -56,9 +56,12 @@ fn read_names_the_file_that_is_missing_or_invalid() {
     for wrong in AuthoritySet::InUse.files() {
         let missing = |path| contents(path).filter(|_| path != wrong);
         assert_eq!(ClusterAuthorities::read(missing).unwrap_err(), wrong);
-        let other = |path: &'static str| match path == wrong {
-            true => Some(Zeroizing::new(b"exec: reboot".to_vec())),
-            false => contents(path),
+        let other = |path: &'static str| {
+            if path == wrong {
+                Some(Zeroizing::new(b"exec: reboot".to_vec()))
+            } else {
+                contents(path)
+            }
         };
         assert_eq!(ClusterAuthorities::read(other).unwrap_err(), wrong);
     }
@@ -78,9 +81,12 @@ fn certificate(begin: &str, end: &str) -> String {
 fn a_copy_has_the_authorities_that_sign_until_they_end() {
     let old = certificate("100101000000Z", "200101000000Z");
     let new = certificate("160901000000Z", "260901000000Z");
-    let replaced = |path: &'static str| match path.ends_with(".crt") {
-        true => Some(Zeroizing::new(format!("{old}{new}").into_bytes())),
-        false => contents(path),
+    let replaced = |path: &'static str| {
+        if path.ends_with(".crt") {
+            Some(Zeroizing::new(format!("{old}{new}").into_bytes()))
+        } else {
+            contents(path)
+        }
     };
     let mut read = ClusterAuthorities::read(replaced).unwrap();
     assert_eq!(read.kubernetes(), old);

@@ -52,12 +52,13 @@ impl Node {
                 .output()
                 .unwrap();
             assert!(output.status.success(), "{output:?}");
-            let result = match breaks(jobs.fetch_add(1, Relaxed)) {
-                true => Err(ApiError::new(ErrorClass::Retryable, "connection lost")),
-                false => Ok(JobOutput {
+            let result = if breaks(jobs.fetch_add(1, Relaxed)) {
+                Err(ApiError::new(ErrorClass::Retryable, "connection lost"))
+            } else {
+                Ok(JobOutput {
                     stdout: String::from_utf8(output.stdout).unwrap(),
                     stderr: String::new(),
-                }),
+                })
             };
             Box::pin(std::future::ready(result))
         };

@@ -42,9 +42,10 @@ impl Ceph {
     ) -> Result<(), ApiError> {
         let nodes: Vec<_> = self.overlooked(places).collect();
         let Some(operator) = self.rook.operator.as_ref().filter(|_| !nodes.is_empty()) else {
-            return match self.rook.has_had_osd {
-                true => self.answered().map(drop),
-                false => Ok(()),
+            return if self.rook.has_had_osd {
+                self.answered().map(drop)
+            } else {
+                Ok(())
             };
         };
         let mark = json!({"metadata": {"annotations": {RESTARTED: operator.pod}}});

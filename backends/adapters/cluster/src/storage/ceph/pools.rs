@@ -79,9 +79,12 @@ impl<'a> UnusedPool<'a> {
         let is_elsewhere = |osd: &i64| state.osd_nodes.get(osd).is_some_and(|it| it != node);
         let mut down = state.map.osds.iter().filter(|osd| !osd.is_up());
         let may_return = down.any(|it| self.osds.contains(&it.osd) && is_elsewhere(&it.osd));
-        let is_lost = |group: &PlacementGroup| match group.is_any(&["stale"]) {
-            true => !group.acting.iter().any(is_elsewhere),
-            false => group.is_any(&["unknown", "down", "incomplete"]) && !may_return,
+        let is_lost = |group: &PlacementGroup| {
+            if group.is_any(&["stale"]) {
+                !group.acting.iter().any(is_elsewhere)
+            } else {
+                group.is_any(&["unknown", "down", "incomplete"]) && !may_return
+            }
         };
         state.osds_on(node).any(|osd| self.osds.contains(&osd.osd))
             && state.groups_of(self.pool).any(is_lost)

@@ -88,9 +88,10 @@ impl<'a> Database<'a> {
             // The call has done its part. The second replica on this machine waits for the first one's successor.
             let mut here = view.replicas.iter().filter(|it| it.machine == *machine);
             let is_done = here.any(|it| it.state == ReplicaState::Retired);
-            return match is_done && replica.retirement.is_none() {
-                true => Ok(None),
-                false => Err(ApiError::new(ErrorClass::Refused, reason)),
+            return if is_done && replica.retirement.is_none() {
+                Ok(None)
+            } else {
+                Err(ApiError::new(ErrorClass::Refused, reason))
             };
         }
         if self.description.primary.as_ref() == Some(&replica.view.name) {

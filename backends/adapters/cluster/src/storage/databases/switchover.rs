@@ -36,9 +36,10 @@ impl Databases<'_> {
             let name = database.workload.name();
             waits.extend(wait.await?.map(|why| format!("{name}: {why}")));
         }
-        match waits.is_empty() {
-            true => Ok(()),
-            false => Err(ApiError::new(ErrorClass::Busy, waits.join("; "))),
+        if waits.is_empty() {
+            Ok(())
+        } else {
+            Err(ApiError::new(ErrorClass::Busy, waits.join("; ")))
         }
     }
 }

@@ -195,9 +195,10 @@ async fn create_check(State(zone): State<SimulatedZone>, body: String) -> Answer
     let id = format!("check-{}", requests.len());
     let answer = element("CreateHealthCheckResponse").with_children([health_check(&id, &request)]);
     zone.checks.lock().unwrap().insert(id, request);
-    match zone.loses_answer.swap(false, Ordering::Relaxed) {
-        true => (StatusCode::GATEWAY_TIMEOUT, String::new()),
-        false => (StatusCode::CREATED, answer.write()),
+    if zone.loses_answer.swap(false, Ordering::Relaxed) {
+        (StatusCode::GATEWAY_TIMEOUT, String::new())
+    } else {
+        (StatusCode::CREATED, answer.write())
     }
 }
 

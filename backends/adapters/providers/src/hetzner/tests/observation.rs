@@ -5,9 +5,10 @@ use crate::hetzner::firewalls::rule_body;
 use quorate_model::call::MachineState;
 
 fn server(status: &str, locked: bool, attached: bool) -> MachineView {
-    let nets = match attached {
-        true => json!([{"network": 1, "ip": "10.0.0.2"}]),
-        false => json!([]),
+    let nets = if attached {
+        json!([{"network": 1, "ip": "10.0.0.2"}])
+    } else {
+        json!([])
     };
     let body = json!({
         "id": 42, "name": "shop-cp-1", "status": status, "locked": locked, "private_net": nets,

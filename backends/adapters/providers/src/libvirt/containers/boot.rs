@@ -56,9 +56,10 @@ if [ "$(wc -l </var/log/clock.log)" -lt 3 ]; then echo no; else echo yes; fi | t
 
 /// The user that the image has before any user data applies.
 pub(super) fn default_user(image_of: Option<ProviderKind>) -> &'static str {
-    match image_of == Some(ProviderKind::Cloudrift) {
-        true => "riftuser",
-        false => "root",
+    if image_of == Some(ProviderKind::Cloudrift) {
+        "riftuser"
+    } else {
+        "root"
     }
 }
 

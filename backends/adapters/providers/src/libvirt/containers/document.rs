@@ -49,9 +49,10 @@ pub(super) fn domain_document(
     }
     for net in &order.private {
         let name = host.private(net);
-        devices.push(match order.uses_dhcp() {
-            true => unconfigured_interface(&name, net.address),
-            false => interface(&name, net.range, net.address, default),
+        devices.push(if order.uses_dhcp() {
+            unconfigured_interface(&name, net.address)
+        } else {
+            interface(&name, net.range, net.address, default)
         });
         default = false;
     }

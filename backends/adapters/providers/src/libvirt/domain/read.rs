@@ -74,9 +74,10 @@ pub(in crate::libvirt) fn machine_resource(
     let meant = record.get(note::MACHINE_TYPE);
     let has = size_of(domain);
     let same = has.is_some() && meant.and_then(MachineSize::parse) == has;
-    let shown = match same {
-        true => meant.map(str::to_owned),
-        false => has.map(MachineSize::text),
+    let shown = if same {
+        meant.map(str::to_owned)
+    } else {
+        has.map(MachineSize::text)
     };
     show("machine_type", shown);
     let external = domain.at("uuid").map(|uuid| uuid.text.clone());

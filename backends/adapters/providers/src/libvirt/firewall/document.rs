@@ -82,9 +82,10 @@ pub(super) fn filter_document(record: &LibvirtMetadata, spec: &ResourceSpec) -> 
     let public = |ports: &PortRange| {
         let to = |protocol| {
             let first = element(protocol).with_attribute("dstportstart", ports.first);
-            match ports.first == ports.last {
-                true => first,
-                false => first.with_attribute("dstportend", ports.last),
+            if ports.first == ports.last {
+                first
+            } else {
+                first.with_attribute("dstportend", ports.last)
             }
         };
         ["tcp", "udp"].map(|protocol| rule("accept", "in", PUBLIC, to(protocol)))

@@ -137,9 +137,10 @@ fn error(code: i32, message: &str) -> LibvirtError {
 
 fn show(name: &str, thing: &DaemonObject, domain: bool) -> XdrEncoder {
     let shown = XdrEncoder::new().text(name).fixed(&thing.uuid);
-    match domain {
-        true => shown.i32(if thing.active { 1 } else { -1 }),
-        false => shown,
+    if domain {
+        shown.i32(if thing.active { 1 } else { -1 })
+    } else {
+        shown
     }
 }
 
@@ -206,9 +207,10 @@ impl DaemonState {
     }
 
     fn all(&mut self, domain: bool) -> &mut BTreeMap<String, DaemonObject> {
-        match domain {
-            true => &mut self.domains,
-            false => &mut self.networks,
+        if domain {
+            &mut self.domains
+        } else {
+            &mut self.networks
         }
     }
 

@@ -92,9 +92,10 @@ async fn process(world: &SharedWorld, name: &str) -> Result<(), LogError> {
     let mut log = new_log(world);
     log.snapshot_every = 1;
     let writer = format!("{name}-{}", world.lock().rng.bits());
-    let if_held = match world.chance(50) {
-        true => IfHeld::Wait,
-        false => IfHeld::Refuse,
+    let if_held = if world.chance(50) {
+        IfHeld::Wait
+    } else {
+        IfHeld::Refuse
     };
     let lease = Arc::new(log.take(&writer, &holder(name), if_held).await?);
     let alive = log.keep_alive(Arc::clone(&lease));
@@ -129,13 +130,15 @@ async fn runner(world: SharedWorld, name: String) {
     while world.lock().done.len() < JOBS {
         sleep(world.pick(4_000)).await;
         let from = Instant::now() + world.pick(20_000);
-        let nap = match world.chance(30) {
-            true => world.pick(90_000),
-            false => Duration::ZERO,
+        let nap = if world.chance(30) {
+            world.pick(90_000)
+        } else {
+            Duration::ZERO
         };
-        let life = match world.chance(40) {
-            true => world.pick(30_000),
-            false => Duration::from_secs(3_600),
+        let life = if world.chance(40) {
+            world.pick(30_000)
+        } else {
+            Duration::from_secs(3_600)
         };
         // The end of its life is a crash at whatever it waits for.
         let process = frozen(process(&world, &name), from, from + nap);

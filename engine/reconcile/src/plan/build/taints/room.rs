@@ -107,13 +107,14 @@ fn add_existing_nodes<'a>(
             for id in ids.by_ref().take(group.count as usize) {
                 let template = TemplateId(group.template);
                 let pod = Pod { template, id };
-                match leaves {
-                    true => displaced.push(Displaced {
+                if leaves {
+                    displaced.push(Displaced {
                         pod,
                         group,
                         tainted,
-                    }),
-                    false => cluster.bind(pod, node),
+                    })
+                } else {
+                    cluster.bind(pod, node)
                 }
             }
         }

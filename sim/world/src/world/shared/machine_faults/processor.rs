@@ -39,9 +39,10 @@ impl SharedState {
     /// The time that a slow processor adds to this work.
     #[inline(always)]
     pub(crate) fn extra_work(&self, endpoint: EndpointId, work: Span) -> Span {
-        match self.machine_faults.is_empty() {
-            true => Span::ZERO,
-            false => self.slowed_work(endpoint, work),
+        if self.machine_faults.is_empty() {
+            Span::ZERO
+        } else {
+            self.slowed_work(endpoint, work)
         }
     }
 

@@ -72,10 +72,12 @@ impl PodWatch {
         } else {
             ("Kubernetes has not started a new pod yet", "replicas")
         };
-        let why = match is_lasting {
-            true => self.why_pending.clone(),
-            false if field == "data" => causes.why_volume_waits.clone(),
-            false => None,
+        let why = if is_lasting {
+            self.why_pending.clone()
+        } else if field == "data" {
+            causes.why_volume_waits.clone()
+        } else {
+            None
         };
         Obstacle {
             wait: match why {
