@@ -30,6 +30,9 @@ pub(super) struct RelayRoute {
     pub(super) direct: PathWatch,
     /// The tick at which it began, if a witness has ordered it.
     ordered: Option<u64>,
+    /// When the usual relay node was replaced, as long as its reports have shown no failure. Then they cannot show a
+    /// recovery either, so traffic returns late.
+    unexplained_since: Option<u64>,
 }
 
 impl RelayRoute {
@@ -39,6 +42,7 @@ impl RelayRoute {
             hub,
             direct,
             ordered,
+            unexplained_since: None,
         }
     }
 }
@@ -46,6 +50,12 @@ impl RelayRoute {
 impl Peer {
     fn ordered_since(&self) -> Option<u64> {
         self.detour.as_ref()?.ordered
+    }
+
+    /// The earliest tick at which traffic may leave its current relay node.
+    pub(super) fn earliest_return(&self) -> u64 {
+        let unexplained = self.detour.as_ref().and_then(|it| it.unexplained_since);
+        next_return(self.relay_ended.max(unexplained))
     }
 
     /// Its usual relay node, while this agent has chosen another one.
@@ -100,11 +110,12 @@ impl FailoverAgent {
         });
         for (to, works) in reports.collect::<Vec<_>>() {
             let detour = self.peers.get_mut(&to).and_then(|it| it.detour.as_mut());
-            let usual = &mut detour.expect("it was just listed").direct;
+            let detour = detour.expect("it was just listed");
             if works {
-                usual.answered();
+                detour.direct.answered();
             } else {
-                usual.pinged();
+                detour.direct.pinged();
+                detour.unexplained_since = None;
             }
         }
     }
@@ -154,21 +165,24 @@ impl FailoverAgent {
         let silences = unordered.map(|(at, it)| (*at, it.path.silence()));
         let silent = silences.filter(|(_, silence)| *silence >= PATIENCE);
         let chosen = silent.map(|(to, silence)| (to, self.relay_node_for(to, silence)));
+        let (mut pings, now) = (Vec::new(), self.now());
         for (to, hub) in chosen.collect::<Vec<_>>() {
             let peer = self.peers.get_mut(&to).expect("it was just listed");
-            peer.detour = hub.map(|hub| RelayRoute::new(hub, None));
+            peer.detour = hub.map(|hub| RelayRoute {
+                unexplained_since: peer.usual_relay.map(|_| now),
+                ..RelayRoute::new(hub, None)
+            });
         }
-        let (mut pings, now) = (Vec::new(), self.now());
         for (address, peer) in &mut self.peers {
             // A detour through the usual relay node changes nothing.
             peer.detour
                 .take_if(|it| it.ordered.is_none() && Some(it.hub) == peer.usual_relay);
+            let may_return = now >= peer.earliest_return();
             let ended = peer.detour.take_if(|detour| {
                 detour.direct.tick();
                 // A busy machine counts more slowly, so the other end may have returned already.
                 let follows = peer.path.is_overdue() && detour.direct.has_worked_for(0);
-                let is_proven =
-                    detour.direct.has_worked_for(PROVEN) && now >= next_return(peer.relay_ended);
+                let is_proven = detour.direct.has_worked_for(PROVEN) && may_return;
                 follows || is_proven || self.settings.hubs.is_empty()
             });
             // A report does not prove that its relay node forwards packets, so such returns are always limited.

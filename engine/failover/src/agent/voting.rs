@@ -169,7 +169,7 @@ impl FailoverAgent {
     pub fn ticks_until_return(&self) -> Option<u64> {
         let now = self.now();
         let relayed = self.peers.values().filter(|it| it.detour.is_some());
-        let relays = relayed.map(|it| next_return(it.relay_ended));
+        let relays = relayed.map(|it| it.earliest_return());
         let out_of_service = self.peers.values().filter(|it| it.is_out_of_service);
         let machines = out_of_service.map(|it| next_return(it.returned));
         let deadlines = self.witness.deadlines(now).chain(relays).chain(machines);

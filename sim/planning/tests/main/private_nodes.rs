@@ -137,6 +137,20 @@ fn agents_replace_a_lost_relay_node_without_quorate_and_return_to_it() {
 }
 
 #[test]
+fn agents_do_not_return_early_to_a_relay_node_that_never_reported_a_failure() {
+    let between = json!([{"pool": "control-aws"}, {"pool": "control-azure"}]);
+    let phase = json!({"name": "partition", "for": "3m",
+        "faults": [{"do": "net.partition", "between": between, "at": "5s"}]});
+    let run = run(&phase, &json!([{"measure": "replaced", "atMost": 0}]));
+    assert!(
+        has_note(&run, "the mesh relays traffic"),
+        "{:#?}",
+        run.notes
+    );
+    assert!(!has_note(&run, "no longer relays"), "{:#?}", run.notes);
+}
+
+#[test]
 fn apply_adds_a_private_node_while_another_provider_is_lost() {
     let phase = json!({"name": "loss", "for": "12m",
         "faults": [{"do": "provider.outage", "where": {"provider": "gcp"}}],
