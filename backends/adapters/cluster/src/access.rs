@@ -36,7 +36,6 @@ use quorate_hosts::{JobOutput, JobRunner, MachineAdapter, MachineJob, SshTunnel}
 use quorate_manifest::manifest::{Manifest, Role};
 use quorate_model::call::{ApiError, ClusterNetwork, ErrorClass, Verb};
 use quorate_model::resource::ResourceId;
-use route::MACHINE_TIMEOUT;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::atomic::AtomicU64;
@@ -158,26 +157,8 @@ impl<R: JobRunner> ClusterAccess<R> {
         machine: &ResourceId,
         addresses: &PublicAddresses,
     ) -> Result<MemberStatus, ApiError> {
-        let output = self
-            .run(
-                machine,
-                addresses,
-                credentials::read_credentials(MACHINE_TIMEOUT),
-            )
-            .await?;
-        let mut credentials = ClusterCredentials::from_output(output)?;
-        self.check_ca(machine, &mut credentials)?;
-        let route = ControlPlaneRoute {
-            machine: machine.clone(),
-            credentials: Arc::new(credentials),
-            api: false,
-            gateways: None,
-        };
-        let gateway = self.gateway(&route, addresses, LOCAL_ETCD).await?;
-        gateway
-            .status(PING_TIMEOUT)
-            .await
-            .map_err(|e| e.api_error(false))
+        let (_, status) = Box::pin(self.connect_to_etcd(machine, addresses)).await?;
+        Ok(status)
     }
 
     /// A client of the Kubernetes API.

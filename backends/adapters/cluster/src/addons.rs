@@ -47,10 +47,9 @@ pub(crate) use rook::{
 
 use crate::ClusterAccess;
 use crate::access::PublicAddresses;
-use crate::api::with_timeout;
+use crate::api::ResourceClient;
 use apply::REQUEST_TIMEOUT;
 use k8s_openapi::api::core::v1::ConfigMap;
-use kube::Api;
 use quorate_hosts::JobRunner;
 use quorate_manifest::manifest::{Manifest, StorageEngine};
 use quorate_model::call::{ApiError, Call, CallResult, Reply};
@@ -92,8 +91,9 @@ impl<R: JobRunner> ClusterAccess<R> {
         if let Some(pool) = cni::cilium_pool(&mut objects) {
             // Cilium cannot change an address pool that nodes use, so the installed one stays.
             let client = self.api(addresses).await?;
-            let maps: Api<ConfigMap> = Api::namespaced(client, "kube-system");
-            let there = with_timeout(REQUEST_TIMEOUT, false, maps.get_opt(cni::CILIUM)).await?;
+            let maps =
+                ResourceClient::<ConfigMap>::namespaced(&client, "kube-system", REQUEST_TIMEOUT);
+            let there = maps.find(cni::CILIUM).await?;
             let data = there.and_then(|map| map.data).unwrap_or_default();
             if let Some(cidr) = data.get(cni::CILIUM_POOL) {
                 *pool = json!(cidr);

@@ -21,6 +21,7 @@ mod policies;
 mod reboot;
 mod redundancy;
 mod replicas;
+mod resource_client;
 mod returns;
 mod serving_certificates;
 mod taints;
@@ -28,16 +29,19 @@ mod takes_pods;
 mod tokens;
 
 pub(crate) use drain::{evict, try_eviction};
-pub(crate) use error::{api_error, with_timeout};
+pub(crate) use error::{api_error, unless_missing, with_timeout};
 pub(crate) use exec::{ExecTarget, exec};
 pub(crate) use node_state::{
-    CONTROL_PLANE, DRAINED, internal_addresses, is_control_plane, node_ready, unschedulable,
+    CONTROL_PLANE, DRAINED, internal_addresses, is_control_plane, is_schedulable, node_ready,
+    unschedulable,
 };
 pub(crate) use observe::Scope;
-pub(crate) use pages::{PAGE_OBJECTS, PAGE_TIMEOUT, Pages, pods_on};
-pub(crate) use pod_state::{has_ended, is_evictable, is_ready, is_terminating, milli};
+pub(crate) use pages::{PAGE_OBJECTS, PAGE_TIMEOUT, PageMetadata, Pages, pods_on};
+pub(crate) use pod_state::{has_ended, is_evictable, is_ready, is_terminating, milli, node_of};
+pub(crate) use pods::to_json;
 pub use replicas::WorkloadReplicas;
 pub(crate) use replicas::workload_replicas;
+pub(crate) use resource_client::ResourceClient;
 
 #[cfg(test)]
 mod tests;

@@ -22,6 +22,7 @@ mod listing;
 mod names;
 mod node;
 mod pushgateway;
+mod root_cause;
 mod storage;
 pub mod workloads;
 

@@ -8,10 +8,9 @@ mod kubeconfig;
 mod proxy;
 
 pub use error::ListingError;
-pub(crate) use error::root_cause;
 pub use kubeconfig::KubeconfigSearch;
 
-use crate::api::PAGE_OBJECTS;
+use crate::api::{PAGE_OBJECTS, PageMetadata};
 use error::failed;
 use hyper_util::client::proxy::matcher::Intercept;
 use kube::api::ListParams;
@@ -36,12 +35,6 @@ pub struct ClusterListing {
 #[derive(Deserialize)]
 struct ListPage {
     metadata: PageMetadata,
-}
-
-#[derive(Deserialize)]
-struct PageMetadata {
-    #[serde(default, rename = "continue")]
-    next: String,
 }
 
 impl ClusterListing {

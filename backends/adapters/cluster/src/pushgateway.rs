@@ -1,6 +1,6 @@
 //! Sends metrics to a Prometheus Pushgateway.
 
-use crate::listing::root_cause;
+use crate::root_cause::root_cause;
 use reqwest::{StatusCode, Url};
 use std::time::Duration;
 

@@ -12,6 +12,7 @@ mod longhorn;
 mod moves;
 mod places;
 mod requests;
+mod scheduler;
 mod volumes;
 mod writers;
 

@@ -6,7 +6,7 @@ use super::{
     credentials,
 };
 use crate::api::with_timeout;
-use crate::etcd::EtcdGateway;
+use crate::etcd::{EtcdGateway, MemberStatus};
 use quorate_hosts::JobRunner;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
@@ -122,6 +122,27 @@ impl<R: JobRunner> ClusterAccess<R> {
         groups.filter(|(asked, _)| !asked.is_empty()).collect()
     }
 
+    /// Reads the credentials on a control plane, and with them the status of its etcd member.
+    pub(super) async fn connect_to_etcd(
+        &self,
+        machine: &ResourceId,
+        addresses: &PublicAddresses,
+    ) -> Result<(ControlPlaneRoute, MemberStatus), ApiError> {
+        let job = credentials::read_credentials(MACHINE_TIMEOUT);
+        let output = self.run(machine, addresses, job).await?;
+        let mut credentials = ClusterCredentials::from_output(output)?;
+        self.check_ca(machine, &mut credentials)?;
+        let route = ControlPlaneRoute {
+            machine: machine.clone(),
+            credentials: Arc::new(credentials),
+            api: false,
+            gateways: None,
+        };
+        let gateway = self.gateway(&route, addresses, LOCAL_ETCD).await?;
+        let status = gateway.status(PING_TIMEOUT).await;
+        Ok((route, status.map_err(|error| error.api_error(false))?))
+    }
+
     /// Checks whether the cluster can be reached through a machine.
     async fn try_machine(
         &self,
@@ -129,26 +150,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         addresses: &PublicAddresses,
     ) -> Result<ControlPlaneRoute, ApiError> {
         let asked = async {
-            let output = self
-                .run(
-                    machine,
-                    addresses,
-                    credentials::read_credentials(MACHINE_TIMEOUT),
-                )
-                .await?;
-            let mut credentials = ClusterCredentials::from_output(output)?;
-            self.check_ca(machine, &mut credentials)?;
-            let mut route = ControlPlaneRoute {
-                machine: machine.clone(),
-                credentials: Arc::new(credentials),
-                api: false,
-                gateways: None,
-            };
-            let gateway = self.gateway(&route, addresses, LOCAL_ETCD).await?;
-            let status = gateway
-                .status(PING_TIMEOUT)
-                .await
-                .map_err(|e| e.api_error(false))?;
+            let (mut route, status) = self.connect_to_etcd(machine, addresses).await?;
             // A learner refuses most requests.
             let lacks = match () {
                 () if status.leader == 0 => Some("has no leader"),

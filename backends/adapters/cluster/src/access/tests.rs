@@ -1,4 +1,4 @@
-use super::route::no_control_plane;
+use super::route::{MACHINE_TIMEOUT, no_control_plane};
 use super::*;
 use crate::fake::access;
 use quorate_fake_cluster::{FakeApi, FakeMachines, TestEtcd, control_plane, credentials};

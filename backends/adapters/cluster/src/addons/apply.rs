@@ -2,7 +2,7 @@
 
 use crate::ClusterAccess;
 use crate::access::PublicAddresses;
-use crate::api::with_timeout;
+use crate::api::{unless_missing, with_timeout};
 use kube::api::{ApiResource, DeleteParams, DynamicObject, Patch, PatchParams, PostParams};
 use kube::core::GroupVersionKind;
 use kube::{Api, Client};
@@ -99,10 +99,8 @@ impl ObjectClient {
             PatchParams::default(),
             Patch::Merge(fields),
         );
-        match with_timeout(REQUEST_TIMEOUT, true, api.patch(&id.name, &params, &patch)).await {
-            Err(error) if error.class != ErrorClass::NotFound => Err(error),
-            _ => Ok(()),
-        }
+        let request = api.patch(&id.name, &params, &patch);
+        unless_missing(with_timeout(REQUEST_TIMEOUT, true, request).await).map(drop)
     }
 
     /// Applies objects. Those that name no namespace go into `namespace`.
@@ -200,10 +198,8 @@ async fn api_kind(
             client.list_core_api_resources(version).await
         }
     };
-    let listed = match with_timeout(REQUEST_TIMEOUT, false, listed).await {
-        Err(error) if error.class == ErrorClass::NotFound => return Err(unknown()),
-        listed => listed?,
-    };
+    let listed = with_timeout(REQUEST_TIMEOUT, false, listed).await;
+    let listed = unless_missing(listed)?.ok_or_else(unknown)?;
     for resource in listed
         .resources
         .iter()

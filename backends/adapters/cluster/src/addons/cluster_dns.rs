@@ -10,12 +10,11 @@ use super::apply::REQUEST_TIMEOUT;
 use super::installed::get_object;
 use super::mark::FINGERPRINT;
 use crate::access::PublicAddresses;
-use crate::api::{is_ready, with_timeout};
+use crate::api::{ResourceClient, is_ready};
 use crate::{ClusterAccess, names};
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::{Pod, Service};
-use kube::api::{Patch, PatchParams};
-use kube::{Api, Client};
+use kube::Client;
 use quorate_hosts::JobRunner;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::cluster_dns::is_on_each_node;
@@ -120,19 +119,17 @@ impl<R: JobRunner> ClusterAccess<R> {
         self.apply_objects(addresses, &[wanted]).await?;
         let there = started(&client, &found.deployment).await?;
 
-        let params = PatchParams::default();
-        let deployments: Api<Deployment> = Api::namespaced(client.clone(), NAMESPACE);
-        let none = Patch::Merge(json!({"spec": {"replicas": 0}}));
-        let done = deployments.patch(COREDNS, &params, &none);
-        with_timeout(REQUEST_TIMEOUT, true, done).await?;
-        let services: Api<Service> = Api::namespaced(client, NAMESPACE);
-        let preference = Patch::Merge(json!({
+        let deployments =
+            ResourceClient::<Deployment>::namespaced(&client, NAMESPACE, REQUEST_TIMEOUT);
+        deployments
+            .merge(COREDNS, &json!({"spec": {"replicas": 0}}))
+            .await?;
+        let services = ResourceClient::<Service>::namespaced(&client, NAMESPACE, REQUEST_TIMEOUT);
+        let preference = json!({
             "metadata": {"annotations": {FINGERPRINT: fingerprint(&found.deployment, &there)}},
             "spec": {"trafficDistribution": SAME_NODE},
-        }));
-        let done = services.patch(KUBE_DNS, &params, &preference);
-        with_timeout(REQUEST_TIMEOUT, true, done).await?;
-        Ok(())
+        });
+        services.merge(KUBE_DNS, &preference).await
     }
 }
 

@@ -1,13 +1,13 @@
 //! The revisions of a Helm release, which Helm stores in Secrets as JSON, compressed and then encoded in base64.
 
 use super::apply::REQUEST_TIMEOUT;
-use crate::api::{Pages, with_timeout};
+use crate::api::{Pages, ResourceClient, with_timeout};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use flate2::Compression;
 use flate2::read::{GzDecoder, GzEncoder};
 use k8s_openapi::api::core::v1::Secret;
-use kube::api::{DeleteParams, ListParams, Patch, PatchParams};
+use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt as _};
 use quorate_manifest::manifest::Addon;
 use quorate_model::call::{ApiError, ErrorClass, ReleaseView};
@@ -87,15 +87,13 @@ impl Revision {
         let mut release = self.release.clone();
         release["info"]["status"] = json!("failed");
         release["info"]["description"] = json!("Interrupted");
-        let patch = Patch::Merge(json!({
+        let patch = json!({
             "metadata": {"resourceVersion": self.secret.resource_version(), "labels": {"status": "failed"}},
             "data": {"release": encoded(&release)},
-        }));
-        let api: Api<Secret> = Api::namespaced(client.clone(), addon.namespace());
-        let (name, params) = (self.secret.name_any(), PatchParams::default());
-        with_timeout(REQUEST_TIMEOUT, true, api.patch(&name, &params, &patch))
-            .await
-            .map(drop)
+        });
+        let secrets =
+            ResourceClient::<Secret>::namespaced(client, addon.namespace(), REQUEST_TIMEOUT);
+        secrets.merge(&self.secret.name_any(), &patch).await
     }
 }
 
@@ -141,11 +139,11 @@ impl ReleaseHistory {
         client: &Client,
         addon: &Addon,
     ) -> Result<(), ApiError> {
-        let api: Api<Secret> = Api::namespaced(client.clone(), addon.namespace());
+        let secrets =
+            ResourceClient::<Secret>::namespaced(client, addon.namespace(), REQUEST_TIMEOUT);
         for revision in self.live.iter().rev().skip(HISTORY_MAX - 1) {
             if revision.is_own() && revision.status() == "failed" {
-                let (name, params) = (revision.secret.name_any(), DeleteParams::default());
-                with_timeout(REQUEST_TIMEOUT, true, api.delete(&name, &params)).await?;
+                secrets.delete(&revision.secret.name_any()).await?;
             }
         }
         Ok(())

@@ -2,13 +2,13 @@
 
 use super::apply::REQUEST_TIMEOUT;
 use super::{STORAGE_MARK, releases, rook, versions};
-use crate::api::with_timeout;
+use crate::api::{ResourceClient, unless_missing, with_timeout};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{ApiResource, DynamicObject};
 use kube::core::GroupVersionKind;
 use kube::{Api, Client};
 use quorate_manifest::manifest::StorageEngine;
-use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::call::ApiError;
 use serde_json::{Value, json};
 
 /// The release that runs, such as `v1.11.2`; if none runs, the one in the mark.
@@ -30,8 +30,8 @@ pub(super) async fn installed_release(
             return Ok(Some(version));
         }
     }
-    let marks: Api<ConfigMap> = Api::namespaced(client.clone(), "kube-system");
-    let mark = with_timeout(REQUEST_TIMEOUT, false, marks.get_opt(STORAGE_MARK)).await?;
+    let marks = ResourceClient::<ConfigMap>::namespaced(client, "kube-system", REQUEST_TIMEOUT);
+    let mark = marks.find(STORAGE_MARK).await?;
     Ok(mark.and_then(|mark| releases::marked_release(engine, &mark)))
 }
 
@@ -58,9 +58,6 @@ pub(super) async fn get_object(client: &Client, object: &Value) -> Result<Option
     let resource = ApiResource::from_gvk(&gvk);
     let namespace = text(&metadata["namespace"]);
     let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), &namespace, &resource);
-    match with_timeout(REQUEST_TIMEOUT, false, api.get(&text(&metadata["name"]))).await {
-        Ok(found) => Ok(Some(serde_json::to_value(found).expect("plain data"))),
-        Err(error) if error.class == ErrorClass::NotFound => Ok(None),
-        Err(error) => Err(error),
-    }
+    let found = with_timeout(REQUEST_TIMEOUT, false, api.get(&text(&metadata["name"]))).await;
+    Ok(unless_missing(found)?.map(|it| serde_json::to_value(it).expect("plain data")))
 }

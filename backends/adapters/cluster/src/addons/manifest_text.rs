@@ -1,6 +1,7 @@
 //! Reads manifests of other projects from a file or URL, and parses them into objects.
 
 use super::{checksums, release_files};
+use crate::root_cause::root_cause;
 use quorate_manifest::manifest::is_in_secret;
 use quorate_manifest::opaque::Opaque;
 use quorate_manifest::yaml::{self, MAX_BYTES};
@@ -52,13 +53,7 @@ pub(super) async fn fetch(url: &str, instead: &str) -> Result<String, ApiError> 
             return Err(trouble(format!("it has more than {MAX_BYTES} bytes")));
         }
         Ok(bytes) => bytes,
-        Err(error) => {
-            let mut why: &dyn std::error::Error = &error;
-            while let Some(source) = why.source() {
-                why = source;
-            }
-            return Err(trouble(why.to_string()));
-        }
+        Err(error) => return Err(trouble(root_cause(&error))),
     };
     checksums::verify(url, &bytes, instead)?;
     String::from_utf8(bytes).map_err(|error| trouble(error.to_string()))

@@ -2,12 +2,11 @@
 
 use super::apply::REQUEST_TIMEOUT;
 use crate::access::PublicAddresses;
-use crate::api::{Pages, with_timeout};
+use crate::api::{Pages, ResourceClient};
 use crate::storage::osd_zones;
 use crate::{ClusterAccess, names};
 use k8s_openapi::api::core::v1::Node;
-use kube::api::{Patch, PatchParams};
-use kube::{Api, ResourceExt as _};
+use kube::ResourceExt as _;
 use quorate_hosts::JobRunner;
 use quorate_manifest::manifest::{Manifest, StorageEngine};
 use quorate_model::call::ApiError;
@@ -63,7 +62,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     ) -> Result<(), ApiError> {
         let client = self.api(addresses).await?;
         let nodes = Pages::nodes(&client).await?;
-        let api: Api<Node> = Api::all(client);
+        let api = ResourceClient::nodes(&client, REQUEST_TIMEOUT);
         let managed = |node| {
             let name = Node::name_any(node);
             Some((names::machine_of_node(self.cluster(), &name)?, node))
@@ -89,9 +88,8 @@ impl<R: JobRunner> ClusterAccess<R> {
             let differs = |(key, value): &(String, String)| node.labels().get(key) != Some(value);
             let labels: BTreeMap<_, _> = wanted.into_iter().filter(differs).collect();
             if !labels.is_empty() {
-                let patch = Patch::Merge(json!({"metadata": {"labels": labels}}));
-                let (name, params) = (node.name_any(), PatchParams::default());
-                with_timeout(REQUEST_TIMEOUT, true, api.patch(&name, &params, &patch)).await?;
+                let patch = json!({"metadata": {"labels": labels}});
+                api.merge(&node.name_any(), &patch).await?;
             }
         }
         Ok(())

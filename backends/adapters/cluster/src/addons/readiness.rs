@@ -1,10 +1,10 @@
 //! Decides whether an object of an add-on is ready, and says why it is not.
 
 use super::apply::REQUEST_TIMEOUT;
-use crate::api::{Pages, node_ready, with_timeout};
+use crate::api::{Pages, ResourceClient, node_ready};
 use k8s_openapi::api::core::v1::{Event, Node, Pod};
 use kube::api::ListParams;
-use kube::{Api, Client, ResourceExt as _};
+use kube::{Client, ResourceExt as _};
 use quorate_kubernetes::ObjectId;
 use quorate_model::call::ApiError;
 use serde_json::{Value, json};
@@ -83,9 +83,8 @@ pub(super) async fn expired_result(
         id.kind, id.name
     );
     let params = ListParams::default().fields(&fields);
-    let api: Api<Event> = Api::namespaced(client.clone(), &id.namespace);
-    let events = with_timeout(REQUEST_TIMEOUT, false, api.list(&params)).await?;
-    Ok(by_events(&events.items))
+    let events = ResourceClient::<Event>::namespaced(client, &id.namespace, REQUEST_TIMEOUT);
+    Ok(by_events(&events.list(&params).await?))
 }
 
 fn by_events(events: &[Event]) -> Option<Readiness> {

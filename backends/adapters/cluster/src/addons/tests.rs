@@ -2,10 +2,8 @@ mod labels;
 mod workloads;
 
 use super::*;
-use crate::fake::{access, serve_api};
-use quorate_fake_cluster::{
-    FakeApi, FakeMachines, TestEtcd, call, control_plane, credentials, manifest,
-};
+use crate::fake::{serve_api, serve_api_with_etcd};
+use quorate_fake_cluster::{FakeApi, TestEtcd, call, control_plane, manifest};
 use quorate_manifest::manifest::{
     CniName, DataSet, Domain, Manifest, Mtu, Preference, ProviderKind, Spread, Storage,
     StorageEngine, WhenUnsatisfiable, Workload,
@@ -17,8 +15,7 @@ use quorate_model::scheduling::PROVIDER;
 use quorate_model::storage::local_volumes;
 use quorate_placement::label::{REGION, ZONE};
 use serde_json::Value;
-use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
-use std::sync::Arc;
+use std::net::Ipv4Addr;
 
 const FLANNEL: &str = r#"
 kind: ConfigMap
@@ -492,16 +489,7 @@ async fn apply_objects_writes_the_storage_mark() {
     if !TestEtcd::is_available() {
         return;
     }
-    let etcd = TestEtcd::start_cluster(1);
-    let api = FakeApi::serve(&etcd.pki).await;
-    let here = |port| SocketAddrV4::new(Ipv4Addr::LOCALHOST, port);
-    let mut lab = FakeMachines::default();
-    let member = SocketAddr::from((etcd.address(1), 2379));
-    lab.routes.insert((control_plane(1), here(2379)), member);
-    lab.routes.insert((control_plane(1), here(6443)), api.at);
-    lab.credentials
-        .insert(control_plane(1), credentials(&etcd.pki));
-    let access = access(&Arc::new(lab));
+    let (_etcd, api, access) = serve_api_with_etcd().await;
     let look = call(Verb::Read, &control_plane(1), &[control_plane(1)]);
     assert_eq!(access.observe(&look).await.unwrap().storage, None);
 

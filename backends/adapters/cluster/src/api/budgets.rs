@@ -1,5 +1,6 @@
 //! Finds the disruption budgets that would hold up the drain of a node.
 
+use super::error::unless_missing;
 use super::pages::Pages;
 use super::pod_state::{is_evictable, is_ready, is_terminating, phase};
 use k8s_openapi::api::core::v1::Pod;
@@ -7,7 +8,7 @@ use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::api::ListParams;
 use kube::core::{Selector, SelectorExt as _};
 use kube::{Client, ResourceExt as _};
-use quorate_model::call::{ApiError, BlockingBudget, BudgetCause, ErrorClass};
+use quorate_model::call::{ApiError, BlockingBudget, BudgetCause};
 use quorate_rules::{BudgetStatus, EvictionRefusal, PodHealth, eviction_refusal};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,11 +33,12 @@ pub(super) async fn budgets(client: &Client) -> Result<Vec<ListedBudget>, ApiErr
         "/apis/policy/v1/poddisruptionbudgets",
         ListParams::default(),
     );
-    match pages.all(|_: &mut PodDisruptionBudget| ()).await {
-        Ok(listed) => Ok(listed.into_iter().filter_map(ListedBudget::of).collect()),
-        Err(error) if error.class == ErrorClass::NotFound => Ok(Vec::new()),
-        Err(error) => Err(error),
-    }
+    let listed = unless_missing(pages.all(|_: &mut PodDisruptionBudget| ()).await)?;
+    Ok(listed
+        .into_iter()
+        .flatten()
+        .filter_map(ListedBudget::of)
+        .collect())
 }
 
 /// A namespace, with a label or without one.

@@ -1,19 +1,15 @@
 //! Deletes a node from the Kubernetes API, and from kubeadm's own list.
 
-use super::error::with_timeout;
+use super::error::unless_missing;
+use super::resource_client::{REQUEST_TIMEOUT, ResourceClient};
 use crate::ClusterAccess;
-use k8s_openapi::api::core::v1::{ConfigMap, Node};
-use kube::api::{DeleteParams, Patch, PatchParams};
-use kube::{Api, Client};
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::Client;
 use quorate_hosts::JobRunner;
-use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
+use quorate_model::call::{ApiError, Call, CallResult, Reply};
 use quorate_model::resource::ResourceId;
 use quorate_node::node_name;
 use serde_json::json;
-use std::time::Duration;
-
-/// The limit for one request.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl<R: JobRunner> ClusterAccess<R> {
     /// Deletes a node. It is no error if there is none.
@@ -26,44 +22,27 @@ impl<R: JobRunner> ClusterAccess<R> {
 async fn delete_node(client: &Client, name: &str) -> CallResult {
     // kubeadm's list first: after the node is deleted, this function is not called again.
     remove_from_cluster_status(client, name).await?;
-    let nodes: Api<Node> = Api::all(client.clone());
-    match with_timeout(
-        REQUEST_TIMEOUT,
-        true,
-        nodes.delete(name, &DeleteParams::default()),
-    )
-    .await
-    {
-        Ok(_) => Ok(Reply::Done),
-        Err(error) if error.class == ErrorClass::NotFound => Ok(Reply::Done),
-        Err(error) => Err(error),
-    }
+    let nodes = ResourceClient::nodes(client, REQUEST_TIMEOUT);
+    unless_missing(nodes.delete(name).await)?;
+    Ok(Reply::Done)
 }
 
 /// Removes a node from the `ClusterStatus` of kubeadm before 1.22. Joins contact all API servers in
 /// it.
 async fn remove_from_cluster_status(client: &Client, node: &str) -> Result<(), ApiError> {
-    let maps: Api<ConfigMap> = Api::namespaced(client.clone(), "kube-system");
-    let Some(map) = with_timeout(REQUEST_TIMEOUT, false, maps.get_opt("kubeadm-config")).await?
-    else {
+    let maps = ResourceClient::<ConfigMap>::namespaced(client, "kube-system", REQUEST_TIMEOUT);
+    let Some(map) = maps.find("kubeadm-config").await? else {
         return Ok(());
     };
     let status = map.data.as_ref().and_then(|data| data.get("ClusterStatus"));
     let Some(left) = status.and_then(|status| without_endpoint(status, node)) else {
         return Ok(());
     };
-    let patch = Patch::Merge(json!({
+    let patch = json!({
         "metadata": {"resourceVersion": map.metadata.resource_version},
         "data": {"ClusterStatus": left},
-    }));
-    let params = PatchParams::default();
-    with_timeout(
-        REQUEST_TIMEOUT,
-        true,
-        maps.patch("kubeadm-config", &params, &patch),
-    )
-    .await
-    .map(drop)
+    });
+    maps.merge("kubeadm-config", &patch).await
 }
 
 /// Removes a node's line under `apiEndpoints` and the deeper lines after it. None if the node is

@@ -5,13 +5,14 @@ use super::error::with_timeout;
 use super::node_state::{DRAINED, node_ready, unschedulable};
 use super::pages::{Pages, pods_on};
 use super::pod_state::{is_evictable, is_terminating};
+use super::resource_client::{REQUEST_TIMEOUT, ResourceClient};
 use super::taints::is_evicted_by;
 use crate::ClusterAccess;
 use futures_util::future::join_all;
 use k8s_openapi::api::core::v1::{Node, Pod};
-use kube::api::{ListParams, Patch, PatchParams, PostParams};
+use kube::Client;
+use kube::api::{ListParams, PostParams};
 use kube::core::Request;
-use kube::{Api, Client};
 use quorate_hosts::JobRunner;
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
 use quorate_model::resource::ResourceId;
@@ -19,10 +20,7 @@ use quorate_model::scheduling::drained_for;
 use quorate_node::node_name;
 use quorate_placement::Taint;
 use serde_json::{Value, json};
-use std::time::Duration;
 
-/// The limit for one request.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How many evictions run at the same time.
 const PARALLEL_EVICTIONS: usize = 20;
 /// How many budgets an error names.
@@ -40,19 +38,17 @@ impl<R: JobRunner> ClusterAccess<R> {
 }
 
 /// Cordons a node and marks that, so that a cordon by other people is not removed later.
-async fn cordon(nodes: &Api<Node>, name: &str) -> Result<(), ApiError> {
-    let patch = Patch::Merge(json!({
+async fn cordon(nodes: &ResourceClient<Node>, name: &str) -> Result<(), ApiError> {
+    let patch = json!({
         "metadata": {"annotations": {DRAINED: "true"}},
         "spec": {"unschedulable": true},
-    }));
-    let params = PatchParams::default();
-    let done = with_timeout(REQUEST_TIMEOUT, true, nodes.patch(name, &params, &patch));
-    done.await.map(drop)
+    });
+    nodes.merge(name, &patch).await
 }
 
 async fn drain(client: &Client, name: &str, taints: Option<&[Taint]>) -> CallResult {
-    let nodes: Api<Node> = Api::all(client.clone());
-    let Some(node) = with_timeout(REQUEST_TIMEOUT, false, nodes.get_opt(name)).await? else {
+    let nodes = ResourceClient::nodes(client, REQUEST_TIMEOUT);
+    let Some(node) = nodes.find(name).await? else {
         return Ok(Reply::Done);
     };
     if !unschedulable(&node) {

@@ -30,6 +30,14 @@ pub(crate) async fn with_timeout<T>(
     }
 }
 
+/// Turns `NotFound` into `None`.
+pub(crate) fn unless_missing<T>(response: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
+    match response {
+        Err(error) if error.class == ErrorClass::NotFound => Ok(None),
+        response => response.map(Some),
+    }
+}
+
 /// Translates an error. Without an answer, the result of a request that `mutates` is unknown.
 pub(crate) fn api_error(error: &kube::Error, mutates: bool) -> ApiError {
     let kube::Error::Api(status) = error else {
@@ -45,14 +53,13 @@ pub(crate) fn api_error(error: &kube::Error, mutates: bool) -> ApiError {
     };
     let details = status.details.as_ref();
     let wait_s = details.map_or(0, |details| details.retry_after_seconds);
+    let message = format!(
+        "the API server returned {}: {}",
+        status.code, status.message
+    );
     ApiError {
-        class,
-        detail: format!(
-            "the API server returned {}: {}",
-            status.code, status.message
-        ),
         retry_after: (wait_s > 0).then(|| Span::from_secs(u64::from(wait_s))),
-        made_progress: false,
+        ..ApiError::new(class, message)
     }
 }
 

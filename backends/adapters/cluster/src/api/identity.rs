@@ -1,13 +1,11 @@
 //! The provider ID and the instance type label of a Node. Values that it has already stay: Kubernetes allows no
 //! change of the ID, and pods may select the label.
 
-use super::error::with_timeout;
-use super::pages::PAGE_TIMEOUT;
+use super::resource_client::{REQUEST_TIMEOUT, ResourceClient};
 use crate::ClusterAccess;
 use crate::access::PublicAddresses;
 use k8s_openapi::api::core::v1::Node;
-use kube::api::{Patch, PatchParams};
-use kube::{Api, ResourceExt as _};
+use kube::ResourceExt as _;
 use quorate_hosts::JobRunner;
 use quorate_model::call::{ApiError, MissingIdentity};
 use quorate_model::kubelet::{INSTANCE_TYPE, instance_type};
@@ -23,12 +21,11 @@ impl<R: JobRunner> ClusterAccess<R> {
         machine: &ResourceId,
         machine_type: &str,
     ) -> Result<(), ApiError> {
-        let nodes: Api<Node> = Api::all(self.api(addresses).await?);
+        let nodes = ResourceClient::nodes(&self.api(addresses).await?, REQUEST_TIMEOUT);
         let name = node_name(machine);
-        let node = with_timeout(PAGE_TIMEOUT, false, nodes.get(&name)).await?;
+        let node = nodes.get(&name).await?;
         if let Some(patch) = with_identity(None, &node, machine, machine_type) {
-            let (params, patch) = (PatchParams::default(), Patch::Merge(patch));
-            with_timeout(PAGE_TIMEOUT, true, nodes.patch(&name, &params, &patch)).await?;
+            nodes.merge(&name, &patch).await?;
         }
         Ok(())
     }

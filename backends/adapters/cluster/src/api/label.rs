@@ -3,17 +3,15 @@
 //! An annotation lists those that Quorate has set. So obsolete ones can be removed, and all others
 //! stay.
 
-use super::error::with_timeout;
 use super::identity::with_identity;
 use super::node_state::{CONTROL_PLANE, DRAINED, MASTER, is_control_plane, is_drained};
+use super::resource_client::{REQUEST_TIMEOUT, ResourceClient};
 use super::returns::spread_again;
 use super::taints::ensure_drained;
 use crate::ClusterAccess;
 use crate::access::PublicAddresses;
 use crate::addons::node_labels;
 use k8s_openapi::api::core::v1::Node;
-use kube::Api;
-use kube::api::{Patch, PatchParams};
 use quorate_hosts::JobRunner;
 use quorate_manifest::manifest::{Role, TaintEffect};
 use quorate_model::call::{ApiError, ErrorClass};
@@ -23,10 +21,7 @@ use quorate_node::node_name;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
-use std::time::Duration;
 
-/// The limit for one request.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The kubelet changes its node, too. After a conflict the node is read again.
 const ATTEMPTS: usize = 4;
 /// The annotation with [`OwnedLabels`].
@@ -62,14 +57,13 @@ impl<R: JobRunner> ClusterAccess<R> {
         place: &NodeMetadata,
     ) -> Result<(), ApiError> {
         let client = self.api(addresses).await?;
-        let nodes: Api<Node> = Api::all(client.clone());
+        let nodes = ResourceClient::nodes(&client, REQUEST_TIMEOUT);
         let name = node_name(machine);
         let works = self.has_role(machine, Role::Worker);
         let place = &Box::pin(self.storage_place(addresses, place)).await?;
         let tags = node_labels::tags(&self.manifest, place);
         for _ in 0..ATTEMPTS {
-            let Some(node) = with_timeout(REQUEST_TIMEOUT, false, nodes.get_opt(&name)).await?
-            else {
+            let Some(node) = nodes.find(&name).await? else {
                 let message = format!("there is no node {name} yet");
                 return Err(ApiError::new(ErrorClass::Busy, message));
             };
@@ -82,19 +76,17 @@ impl<R: JobRunner> ClusterAccess<R> {
                 return Ok(());
             };
             ensure_drained(&client, &node, place).await?;
-            let params = PatchParams::default();
-            let patch = Patch::Merge(patch);
-            match with_timeout(REQUEST_TIMEOUT, true, nodes.patch(&name, &params, &patch)).await {
+            match nodes.merge(&name, &patch).await {
                 Err(error) if error.class == ErrorClass::Busy => {}
                 Err(error) => return Err(error),
-                Ok(_) if works && is_drained(&node) && is_open(place) => {
+                Ok(()) if works && is_drained(&node) && is_open(place) => {
                     let workloads = self.manifest.spec.workloads.iter();
                     let workloads: Vec<&str> = workloads.map(|it| it.name.as_str()).collect();
                     // The node is finished without this, too.
                     let _ = spread_again(&client, &workloads, &name).await;
                     return Ok(());
                 }
-                Ok(_) => return Ok(()),
+                Ok(()) => return Ok(()),
             }
         }
         let message = format!("another program keeps changing the node {name}");

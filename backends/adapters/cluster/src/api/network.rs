@@ -1,19 +1,15 @@
 //! The network of a cluster as its own objects show it. An adopted cluster has no other memory of
 //! it.
 
-use super::error::with_timeout;
+use super::resource_client::{REQUEST_TIMEOUT, ResourceClient};
 use crate::ClusterAccess;
 use k8s_openapi::api::core::v1::ConfigMap;
-use kube::{Api, Client};
+use kube::Client;
 use quorate_hosts::JobRunner;
 use quorate_manifest::manifest::CniName;
 use quorate_manifest::yaml;
 use quorate_model::call::{ApiError, ClusterNetwork};
 use serde_json::Value;
-use std::time::Duration;
-
-/// The limit for one request.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The ConfigMap of each network plugin that is installed: namespace and name.
 const PLUGINS: [(CniName, &str, &str); 3] = [
@@ -61,8 +57,8 @@ async fn config_map(
     namespace: &str,
     name: &str,
 ) -> Result<Option<ConfigMap>, ApiError> {
-    let maps: Api<ConfigMap> = Api::namespaced(client.clone(), namespace);
-    with_timeout(REQUEST_TIMEOUT, false, maps.get_opt(name)).await
+    let maps = ResourceClient::namespaced(client, namespace, REQUEST_TIMEOUT);
+    maps.find(name).await
 }
 
 /// The network by kubeadm's `ClusterConfiguration` and the installed plugins.

@@ -26,6 +26,11 @@ pub(crate) fn unschedulable(node: &Node) -> bool {
     node.spec.as_ref().and_then(|spec| spec.unschedulable) == Some(true)
 }
 
+/// Whether a node is ready and not cordoned.
+pub(crate) fn is_schedulable(node: &Node) -> bool {
+    node_ready(node) == Some(true) && !unschedulable(node)
+}
+
 pub(crate) fn is_control_plane(node: &Node) -> bool {
     let labels = node.metadata.labels.as_ref();
     labels.is_some_and(|labels| {

@@ -1,22 +1,21 @@
 //! Observes nodes and pods, and converts them into the engine's types.
 
 use super::budgets::{BudgetIndex, ListedBudget, blocking_budgets, budgets};
-use super::error::with_timeout;
 use super::identity::missing_identity;
 use super::node_state::{
     internal_addresses, is_control_plane, is_drained, node_ready, unschedulable,
 };
-use super::pages::{PAGE_TIMEOUT, Pages};
+use super::pages::Pages;
 use super::pod_state::{has_ended, is_evictable, is_unschedulable, milli, pod_requests};
 use super::pods::{pods_view, related_objects};
 use super::policies::{has_policies, unenforced};
+use super::resource_client::{REQUEST_TIMEOUT, ResourceClient};
 use super::taints::evicting_taints_of;
 use super::{fast_failover, pod_losses, redundancy};
 use crate::access::PublicAddresses;
 use crate::addons::{STORAGE_MARK, dns_machines, marked_fingerprint};
 use crate::{ClusterAccess, names, storage};
 use k8s_openapi::api::core::v1::{ConfigMap, Node, Pod};
-use kube::Api;
 use kube::api::ListParams;
 use quorate_hosts::JobRunner;
 use quorate_model::call::{
@@ -75,7 +74,8 @@ impl<R: JobRunner> ClusterAccess<R> {
             }
             Scope::WithoutData => Default::default(),
         };
-        let marks: Api<ConfigMap> = Api::namespaced(client.clone(), "kube-system");
+        let marks =
+            ResourceClient::<ConfigMap>::namespaced(&client, "kube-system", REQUEST_TIMEOUT);
         let data = async {
             match scope {
                 Scope::WithData | Scope::WithPods => {
@@ -96,7 +96,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             policies,
             Pages::nodes(&client),
             budgets(&client),
-            with_timeout(PAGE_TIMEOUT, false, marks.get_opt(STORAGE_MARK)),
+            marks.find(STORAGE_MARK),
             data,
             self.cluster_dns_on_each_node(&client),
             self.cluster_network(&client),

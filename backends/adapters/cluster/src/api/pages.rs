@@ -41,9 +41,9 @@ struct Page<T> {
 }
 
 #[derive(Default, Deserialize)]
-struct PageMetadata {
+pub(crate) struct PageMetadata {
     #[serde(default, rename = "continue")]
-    next: String,
+    pub(crate) next: String,
 }
 
 impl<'a> Pages<'a> {

@@ -50,6 +50,11 @@ pub(super) fn is_unschedulable(pod: &Pod) -> bool {
         })
 }
 
+/// The name of the node to which a pod is bound.
+pub(crate) fn node_of(pod: &Pod) -> Option<&str> {
+    pod.spec.as_ref()?.node_name.as_deref()
+}
+
 /// Whether a pod is being deleted.
 pub(crate) fn is_terminating(pod: &Pod) -> bool {
     pod.metadata.deletion_timestamp.is_some()

@@ -1,7 +1,7 @@
 //! Nodes and pods in the scheduler's terms, for the autoscaler and for new taints.
 
 use super::pages::Pages;
-use super::pod_state::{has_ended, is_evictable, is_unschedulable};
+use super::pod_state::{has_ended, is_evictable, is_unschedulable, node_of};
 use crate::names;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -58,9 +58,8 @@ pub(super) fn pods_view(
     let mut templates = Templates::default();
     let mut on_node = BTreeMap::<_, Vec<PodGroup>>::new();
     for pod in pods.iter().filter(|pod| !has_ended(pod)) {
-        let bound = pod.spec.as_ref().and_then(|it| it.node_name.as_deref());
         let nominated = (pod.status.as_ref()).and_then(|it| it.nominated_node_name.as_deref());
-        let node = bound.or(nominated).filter(|name| !name.is_empty());
+        let node = node_of(pod).or(nominated).filter(|name| !name.is_empty());
         // No other node helps the pod of a DaemonSet.
         if node.is_none() && !(is_unschedulable(pod) && is_evictable(pod)) {
             continue;
@@ -88,7 +87,7 @@ pub(super) fn pods_view(
     };
     for node in nodes {
         objects
-            .read(&mut json(node).as_slice())
+            .read(&mut to_json(node).as_slice())
             .map_err(unreadable)?;
         let name = node.metadata.name.as_deref().unwrap_or_default();
         view.nodes
@@ -125,7 +124,7 @@ impl Templates {
 }
 
 fn group_of(pod: &Pod, objects: &Objects, templates: &mut Templates) -> Result<PodGroup, ApiError> {
-    let read = pod_from_json(&json(pod)).map_err(unreadable)?;
+    let read = pod_from_json(&to_json(pod)).map_err(unreadable)?;
     let mut spec = objects.resolve(&read.spec);
     spec.template.is_daemon = !is_evictable(pod);
     let hash = spec.template.labels.get("pod-template-hash");
@@ -169,7 +168,7 @@ fn annotation<'a>(metadata: &'a ObjectMeta, key: &str) -> Option<&'a str> {
     Some(metadata.annotations.as_ref()?.get(key)?)
 }
 
-fn json(object: &impl serde::Serialize) -> Vec<u8> {
+pub(crate) fn to_json(object: &impl serde::Serialize) -> Vec<u8> {
     serde_json::to_vec(object).expect("it was read from JSON")
 }
 

@@ -1,13 +1,13 @@
 //! Finds NetworkPolicies that nothing enforces. The API server accepts them all the same.
 
-use super::error::with_timeout;
+use super::error::{unless_missing, with_timeout};
 use super::pod_state::is_ready;
 use crate::names;
 use k8s_openapi::api::core::v1::Pod;
 use kube::Client;
 use kube::api::ListParams;
 use kube::core::Request;
-use quorate_model::call::{ApiError, ErrorClass, NodeView, UnenforcedPolicies};
+use quorate_model::call::{ApiError, NodeView, UnenforcedPolicies};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -28,11 +28,8 @@ pub(super) async fn has_policies(client: &Client) -> Result<bool, ApiError> {
     let all = Request::new("/apis/networking.k8s.io/v1/networkpolicies");
     let first = all.list(&ListParams::default().limit(1));
     let first = first.expect("the request is constant");
-    match with_timeout(REQUEST_TIMEOUT, false, client.request::<Value>(first)).await {
-        Ok(list) => Ok(!list["items"][0].is_null()),
-        Err(error) if error.class == ErrorClass::NotFound => Ok(false),
-        Err(error) => Err(error),
-    }
+    let list = with_timeout(REQUEST_TIMEOUT, false, client.request::<Value>(first)).await;
+    Ok(unless_missing(list)?.is_some_and(|list| !list["items"][0].is_null()))
 }
 
 /// None if there is no policy, or if every ready node enforces policies.

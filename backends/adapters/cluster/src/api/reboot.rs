@@ -1,23 +1,16 @@
 //! What a node's API object says after a reboot, and the end of its drain.
 
-use super::error::with_timeout;
 use super::node_state::{DRAINED, is_drained, node_ready};
+use super::resource_client::{REQUEST_TIMEOUT, ResourceClient};
 use super::returns::spread_again;
 use crate::ClusterAccess;
 use crate::access::PublicAddresses;
-use k8s_openapi::api::core::v1::Node;
-use kube::Api;
-use kube::api::{Patch, PatchParams};
 use quorate_hosts::JobRunner;
 use quorate_manifest::manifest::Role;
 use quorate_model::call::ApiError;
 use quorate_model::resource::ResourceId;
 use quorate_node::node_name;
 use serde_json::json;
-use std::time::Duration;
-
-/// The limit for one request.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl<R: JobRunner> ClusterAccess<R> {
     /// Whether the kubelet of a machine has reported since this boot that the node is ready. A machine
@@ -28,9 +21,9 @@ impl<R: JobRunner> ClusterAccess<R> {
         machine: &ResourceId,
         boot_id: &str,
     ) -> Result<bool, ApiError> {
-        let nodes: Api<Node> = Api::all(self.api(addresses).await?);
+        let nodes = ResourceClient::nodes(&self.api(addresses).await?, REQUEST_TIMEOUT);
         let name = node_name(machine);
-        let node = with_timeout(REQUEST_TIMEOUT, false, nodes.get_opt(&name)).await?;
+        let node = nodes.find(&name).await?;
         Ok(node.is_none_or(|node| {
             let info = node.status.iter().flat_map(|status| &status.node_info);
             let mut boots = info.map(|info| info.boot_id.as_str());
@@ -46,18 +39,17 @@ impl<R: JobRunner> ClusterAccess<R> {
         machine: &ResourceId,
     ) -> Result<(), ApiError> {
         let client = self.api(addresses).await?;
-        let nodes: Api<Node> = Api::all(client.clone());
+        let nodes = ResourceClient::nodes(&client, REQUEST_TIMEOUT);
         let name = node_name(machine);
-        let node = with_timeout(REQUEST_TIMEOUT, false, nodes.get_opt(&name)).await?;
+        let node = nodes.find(&name).await?;
         if !node.as_ref().is_some_and(is_drained) {
             return Ok(());
         }
-        let patch = Patch::Merge(json!({
+        let patch = json!({
             "metadata": {"annotations": {DRAINED: null}},
             "spec": {"unschedulable": false},
-        }));
-        let params = PatchParams::default();
-        with_timeout(REQUEST_TIMEOUT, true, nodes.patch(&name, &params, &patch)).await?;
+        });
+        nodes.merge(&name, &patch).await?;
         if self.has_role(machine, Role::Worker) {
             let workloads = self.manifest.spec.workloads.iter();
             let workloads: Vec<&str> = workloads.map(|it| it.name.as_str()).collect();

@@ -1,7 +1,8 @@
 //! Finds the Deployments whose pods run at fewer providers than they could, as they do after an outage.
 
-use super::node_state::{node_ready, unschedulable};
+use super::node_state::is_schedulable;
 use super::pod_state::{has_ended, is_terminating};
+use super::pods::to_json;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::ResourceExt as _;
 use quorate_failover::has_lost_spread;
@@ -74,12 +75,8 @@ fn should_spread(pod: &Pod, providers: usize) -> bool {
 
 fn available_nodes(nodes: &[Node]) -> Cluster {
     let mut objects = Objects::default();
-    for node in nodes
-        .iter()
-        .filter(|it| node_ready(it) == Some(true) && !unschedulable(it))
-    {
-        let json = serde_json::to_vec(node).expect("a node is valid JSON");
-        if let Err(error) = objects.read(&mut json.as_slice()) {
+    for node in nodes.iter().filter(|it| is_schedulable(it)) {
+        if let Err(error) = objects.read(&mut to_json(node).as_slice()) {
             tracing::warn!("the node {} cannot be read: {error}", node.name_any());
         }
     }
@@ -92,7 +89,7 @@ fn available_nodes(nodes: &[Node]) -> Cluster {
 
 /// The providers with a node that the selectors and tolerations of the pod allow.
 fn usable_providers(cluster: &mut Cluster, pod: &Pod) -> Option<BTreeSet<String>> {
-    let read = pod_from_json(&serde_json::to_vec(pod).expect("a pod is valid JSON"))
+    let read = pod_from_json(&to_json(pod))
         .inspect_err(|error| tracing::warn!("the pod {} cannot be read: {error}", pod.name_any()))
         .ok()?;
     let template = cluster.add_template(Objects::default().resolve(&read.spec).template);

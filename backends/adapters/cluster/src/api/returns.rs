@@ -5,7 +5,7 @@
 
 use super::drain::{evict, eviction};
 use super::pages::Pages;
-use super::pod_state::{is_evictable, is_terminating};
+use super::pod_state::{is_evictable, is_terminating, node_of};
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::Client;
 use kube::api::ListParams;
@@ -56,10 +56,7 @@ fn crowded<'a>(pods: &'a [Pod], providers: &BTreeMap<&str, &str>, node: &str) ->
             workloads.entry(workload).or_default().push(pod);
         }
     }
-    let provider = |pod: &Pod| {
-        let node = pod.spec.as_ref()?.node_name.as_deref()?;
-        providers.get(node).copied()
-    };
+    let provider = |pod: &Pod| providers.get(node_of(pod)?).copied();
     let one_of = |pods: Vec<&'a Pod>| {
         let first = *pods.first()?;
         let there = provider(first)?;

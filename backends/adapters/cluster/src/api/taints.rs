@@ -2,6 +2,7 @@
 
 use super::pages::pods_on;
 use super::pod_state::{is_evictable, is_terminating};
+use super::pods::to_json;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::{Client, ResourceExt as _};
 use quorate_kubernetes::pod_from_json;
@@ -24,7 +25,7 @@ pub(super) fn evicting_taints_of(node: &Node) -> Vec<Taint> {
 
 /// Whether these taints evict a pod, at once or later. A pod that cannot be read counts as evicted.
 pub(super) fn is_evicted_by(pod: &Pod, taints: &[Taint]) -> bool {
-    let read = pod_from_json(&serde_json::to_vec(pod).expect("it was read from JSON"));
+    let read = pod_from_json(&to_json(pod));
     read.map_or(true, |read| read.spec.template.is_evicted_by(taints))
 }
 

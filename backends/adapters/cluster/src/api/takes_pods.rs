@@ -1,13 +1,12 @@
 //! Waits until a new worker takes pods. Plans drain old nodes as soon as new ones have joined, and
 //! a network plugin may need a minute more on those.
 
-use super::error::with_timeout;
 use super::network::has_plugin;
 use super::node_state::node_ready;
+use super::resource_client::{REQUEST_TIMEOUT, ResourceClient};
 use crate::ClusterAccess;
 use crate::access::PublicAddresses;
 use k8s_openapi::api::core::v1::Node;
-use kube::Api;
 use quorate_hosts::JobRunner;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
@@ -15,8 +14,6 @@ use quorate_node::node_name;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The limit for one request.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time between two looks at the node.
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Taints that keep pods away until the node's network works, and a little longer than it is not ready.
@@ -44,11 +41,11 @@ impl<R: JobRunner> ClusterAccess<R> {
         {
             return Ok(());
         }
-        let nodes: Api<Node> = Api::all(client);
+        let nodes = ResourceClient::nodes(&client, REQUEST_TIMEOUT);
         let name = node_name(machine);
         let end = Instant::now() + timeout;
         loop {
-            let node = with_timeout(REQUEST_TIMEOUT, false, nodes.get_opt(&name)).await?;
+            let node = nodes.find(&name).await?;
             let Some(reason) = obstacle(node.as_ref()) else {
                 return Ok(());
             };

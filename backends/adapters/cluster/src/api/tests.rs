@@ -1,13 +1,9 @@
 use crate::ClusterAccess;
-use crate::fake::access;
-use quorate_fake_cluster::{
-    FakeApi, FakeMachines, FakeRunner, TestEtcd, call, control_plane, credentials,
-};
+use crate::fake::serve_api_with_etcd;
+use quorate_fake_cluster::{FakeApi, FakeRunner, TestEtcd, call, control_plane};
 use quorate_model::call::{Call, ErrorClass, Reply, Verb};
 use quorate_model::resource::ResourceId;
 use serde_json::json;
-use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
-use std::sync::Arc;
 
 const NODE: &str = "/api/v1/nodes/shop-w-1";
 
@@ -19,16 +15,7 @@ async fn start_lab() -> (
     Call,
     ResourceId,
 ) {
-    let etcd = TestEtcd::start_cluster(1);
-    let api = FakeApi::serve(&etcd.pki).await;
-    let here = |port| SocketAddrV4::new(Ipv4Addr::LOCALHOST, port);
-    let mut lab = FakeMachines::default();
-    let member = SocketAddr::from((etcd.address(1), 2379));
-    lab.routes.insert((control_plane(1), here(2379)), member);
-    lab.routes.insert((control_plane(1), here(6443)), api.at);
-    lab.credentials
-        .insert(control_plane(1), credentials(&etcd.pki));
-    let access = access(&Arc::new(lab));
+    let (etcd, api, access) = serve_api_with_etcd().await;
     api.node("shop-w-1", "10.88.0.4", json!({}));
     let worker = ResourceId::new("shop/w/1");
     let call = call(Verb::Drain, &worker, &[control_plane(1)]);

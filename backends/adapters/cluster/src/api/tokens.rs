@@ -1,13 +1,12 @@
 //! Deletes the bootstrap token of a finished join.
 
-use super::error::with_timeout;
+use super::error::unless_missing;
+use super::resource_client::ResourceClient;
 use crate::ClusterAccess;
 use crate::access::PublicAddresses;
 use k8s_openapi::api::core::v1::Secret;
-use kube::Api;
-use kube::api::DeleteParams;
 use quorate_hosts::JobRunner;
-use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::call::ApiError;
 use std::time::Duration;
 
 /// The limit for one request.
@@ -35,11 +34,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         let (id, _) = token.split_once('.').unwrap_or((token, ""));
         let name = format!("bootstrap-token-{id}");
         let client = self.api(addresses).await?;
-        let secrets: Api<Secret> = Api::namespaced(client, "kube-system");
-        let params = DeleteParams::default();
-        match with_timeout(REQUEST_TIMEOUT, true, secrets.delete(&name, &params)).await {
-            Err(error) if error.class != ErrorClass::NotFound => Err(error),
-            _ => Ok(()),
-        }
+        let secrets = ResourceClient::<Secret>::namespaced(&client, "kube-system", REQUEST_TIMEOUT);
+        unless_missing(secrets.delete(&name).await).map(drop)
     }
 }

@@ -13,6 +13,7 @@ pub(crate) use messages::ResponseHeader;
 pub(crate) use messages::{ListedMember, MemberStatus};
 
 use crate::access::ClusterCredentials;
+use crate::root_cause::root_cause;
 use messages::{GatewayError, MemberList};
 use quorate_hosts::SshTunnel;
 use quorate_model::call::{ApiError, ErrorClass};
@@ -204,10 +205,7 @@ impl EtcdGateway {
     }
 
     pub(super) fn transport_error(&self, error: &reqwest::Error) -> EtcdError {
-        let mut why: &dyn std::error::Error = error;
-        while let Some(source) = why.source() {
-            why = source;
-        }
+        let why = root_cause(error);
         let text = format!("{} through {}: {why}", self.to, self.via);
         if error.is_connect() {
             EtcdError::NotSent(text)

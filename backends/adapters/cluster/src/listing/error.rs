@@ -1,6 +1,6 @@
 //! Why a cluster cannot be listed, in words that contain no credentials.
 
-use std::error::Error;
+use crate::root_cause::root_cause;
 
 /// Why a cluster cannot be listed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -32,12 +32,5 @@ pub(super) fn failed(error: kube::Error) -> ListingError {
             ListingError::Failed(why.to_owned())
         }
         other => ListingError::Failed(root_cause(&other)),
-    }
-}
-
-pub(crate) fn root_cause(error: &dyn Error) -> String {
-    match error.source() {
-        Some(source) => root_cause(source),
-        None => error.to_string(),
     }
 }

@@ -10,7 +10,7 @@ mod retained;
 mod retirement;
 mod rollback;
 mod stateful_set;
-pub(super) mod successor;
+mod successor;
 mod switchover;
 mod view;
 
@@ -18,6 +18,7 @@ pub(super) use view::Databases;
 
 use super::local::may_be_local;
 use super::requests::ApiRequests;
+use super::scheduler::PlacementAnswers;
 use super::volumes::was_claimed;
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Pod};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -30,7 +31,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) struct DatabaseAnswers {
     workloads: Vec<DatabaseObject>,
     claims: Vec<PersistentVolumeClaim>,
-    placement: successor::PlacementAnswers,
+    placement: PlacementAnswers,
 }
 
 /// The object that controls a database.
@@ -82,7 +83,7 @@ impl DatabaseAnswers {
         }
         let (claims, placement) = tokio::try_join!(
             requests.list("/api/v1/persistentvolumeclaims", ""),
-            successor::PlacementAnswers::read(requests),
+            PlacementAnswers::read(requests),
         )?;
         workloads.retain(|workload| {
             let mut own = workload.claims(&claims).into_values().flatten();
@@ -175,8 +176,4 @@ fn controls(owner: &ObjectMeta, object: &ObjectMeta) -> bool {
 
 fn volume_name(claim: &PersistentVolumeClaim) -> Option<&str> {
     claim.spec.as_ref()?.volume_name.as_deref()
-}
-
-fn node_of(pod: &Pod) -> Option<&str> {
-    pod.spec.as_ref()?.node_name.as_deref()
 }

@@ -1,6 +1,6 @@
 //! Requests to the Kubernetes API that share one deadline, for objects of any kind by their paths.
 
-use crate::api::{PAGE_TIMEOUT, Pages, with_timeout};
+use crate::api::{PAGE_TIMEOUT, Pages, unless_missing, with_timeout};
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{DeleteParams, GetParams, ListParams, Patch, PatchParams, Preconditions};
 use kube::core::Request;
@@ -154,12 +154,5 @@ impl ApiRequests {
                 error
             }
         })
-    }
-}
-
-fn unless_missing<T>(response: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
-    match response {
-        Err(error) if error.class == ErrorClass::NotFound => Ok(None),
-        response => response.map(Some),
     }
 }

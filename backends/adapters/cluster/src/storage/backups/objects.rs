@@ -124,10 +124,6 @@ pub(super) fn is_provisioned(volume: &PersistentVolume) -> bool {
         .is_some_and(|it| it == LOCAL_PATH)
 }
 
-pub(super) fn node_of(pod: &Pod) -> Option<&str> {
-    pod.spec.as_ref()?.node_name.as_deref()
-}
-
 pub(super) fn has_running_container(pod: &Pod) -> bool {
     let lists = pod.status.iter().flat_map(|it| {
         it.container_statuses

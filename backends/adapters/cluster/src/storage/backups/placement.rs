@@ -3,7 +3,7 @@
 use super::objects::{ClusterObjects, directory_of};
 use super::{VolumeBackupClient, invalid};
 use crate::api::unschedulable;
-use crate::storage::databases::successor::{PlacementAnswers, Scheduler};
+use crate::storage::scheduler::{PlacementAnswers, Scheduler};
 use crate::storage::volumes::{self, claims_of};
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::ResourceExt as _;

@@ -2,10 +2,11 @@
 
 use super::objects::{
     ClusterObjects, LOCAL_PATH, PROVISIONED_BY, claim_uid, directory_of, has_running_container,
-    is_provisioned, node_of,
+    is_provisioned,
 };
 use super::snapshots::{ResticSnapshot, choose};
 use super::{VolumeBackupClient, invalid};
+use crate::api::node_of;
 use crate::storage::binding;
 use crate::storage::moves::record::MoveRecord;
 use crate::storage::places::HOSTNAME;
@@ -93,7 +94,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
         let objects = self.objects().await?;
         if objects.claim(&format!("{namespace}/{name}")).is_some() {
             return Err(invalid(format!(
-                "the claim {namespace}/{name} already exists; choose another name with `--to NAME`"
+                "the claim {namespace}/{name} already exists; choose another name with `--name NAME`"
             )));
         }
         let restored = self.download(&objects, wanted).await?;
@@ -163,7 +164,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
             .volume_of(claim)
             .filter(|it| directory_of(it).is_some());
         let volume = volume.ok_or_else(|| {
-            invalid("it has no local volume; restore it as a new claim with `--to NAME`")
+            invalid("it has no local volume; restore it as a new claim with `--name NAME`")
         })?;
         for pod in objects.pods_of(claim) {
             if statuses == PodStatuses::Current

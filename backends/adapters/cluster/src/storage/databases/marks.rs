@@ -1,6 +1,6 @@
 //! The annotations of nodes and volumes that record which replicas Quorate has begun to remove.
 
-use crate::api::{DRAINED, unschedulable};
+use crate::api::{DRAINED, node_of, unschedulable};
 use crate::storage::places::Places;
 use k8s_openapi::api::core::v1::{Node, PersistentVolume, PersistentVolumeClaim, Pod};
 use kube::ResourceExt as _;
@@ -32,7 +32,7 @@ impl Retirement {
 
     /// Whether a pod runs on another node than the replica did.
     pub(super) fn is_elsewhere(&self, pod: &Pod) -> bool {
-        super::node_of(pod).is_some_and(|node| node != node_name(&self.machine))
+        node_of(pod).is_some_and(|node| node != node_name(&self.machine))
     }
 
     /// The mark of a volume, unless the volume has been given to another claim since.

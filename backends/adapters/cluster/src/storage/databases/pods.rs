@@ -1,6 +1,6 @@
 //! What the status of a replica's pod says: why it is not Ready, and whether it ever was.
 
-use crate::api::{is_ready, is_terminating};
+use crate::api::{is_ready, is_terminating, node_of};
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod, PodCondition};
 use kube::ResourceExt as _;
 
@@ -9,7 +9,7 @@ const STARTING: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 
 /// Whether a pod that is not ready has a node, and nothing in it has failed.
 pub(super) fn is_starting(pod: &Pod) -> bool {
-    pod.status.is_some() && super::node_of(pod).is_some() && failure(pod).is_none()
+    pod.status.is_some() && node_of(pod).is_some() && failure(pod).is_none()
 }
 
 /// Why a pod is not Ready, as a sentence. None if it is Ready, has completed, or is terminating.

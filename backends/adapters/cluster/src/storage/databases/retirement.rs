@@ -5,7 +5,7 @@
 
 use super::marks::{Retirement, is_retained};
 use super::view::{Database, DatabaseReplica, Databases};
-use crate::api::{DRAINED, has_ended, with_timeout};
+use crate::api::{DRAINED, has_ended, unless_missing, with_timeout};
 use crate::storage::places::Places;
 use crate::storage::requests::ApiRequests;
 use k8s_openapi::NamespaceResourceScope;
@@ -166,8 +166,6 @@ where
         resource_version: None,
     });
     let name = object.name_any();
-    match with_timeout(requests.time_left(), true, api.delete(&name, &params)).await {
-        Err(error) if error.class != ErrorClass::NotFound => Err(error),
-        _ => Ok(()),
-    }
+    unless_missing(with_timeout(requests.time_left(), true, api.delete(&name, &params)).await)
+        .map(drop)
 }

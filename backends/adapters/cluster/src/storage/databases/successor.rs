@@ -1,48 +1,17 @@
 //! Whether another node could take the successor of a replica: its pod, and new volumes for it.
 
-mod moves;
-
-use super::node_of;
-use crate::api::{is_terminating, milli, node_ready, unschedulable};
+use crate::api::milli;
 use crate::storage::local::reaches;
-use crate::storage::requests::ApiRequests;
-use crate::storage::volumes::is_available;
-use k8s_openapi::api::core::v1::{
-    Namespace, Node, PersistentVolume, PersistentVolumeClaimSpec, Pod,
-};
+use crate::storage::scheduler::Scheduler;
+use k8s_openapi::api::core::v1::{Node, PersistentVolume, PersistentVolumeClaimSpec, Pod};
 use k8s_openapi::api::storage::v1::StorageClass;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::ResourceExt as _;
-use quorate_kubernetes::{Objects, PodSpec, ReadError, node_from_json, pod_from_json};
-use quorate_model::call::ApiError;
-use quorate_placement::{Cluster, NodeId};
-use serde::Serialize;
-use std::collections::BTreeMap;
 
 const NO_PROVISIONER: &str = "kubernetes.io/no-provisioner";
 const DEFAULT_CLASS: &str = "storageclass.kubernetes.io/is-default-class";
 /// With this annotation, the claims of a database may request more than the system disk of a node has.
 pub(super) const IGNORE_CLAIM_SIZE: &str = "quorate.dev/ignore-claim-size";
-
-/// What the scheduler reads besides nodes, pods and volumes.
-#[derive(Default)]
-pub(in crate::storage) struct PlacementAnswers {
-    classes: Vec<StorageClass>,
-    namespaces: Vec<Namespace>,
-}
-
-impl PlacementAnswers {
-    pub(in crate::storage) async fn read(requests: &ApiRequests) -> Result<Self, ApiError> {
-        let (classes, namespaces) = tokio::try_join!(
-            requests.list("/apis/storage.k8s.io/v1/storageclasses", ""),
-            requests.list("/api/v1/namespaces", ""),
-        )?;
-        Ok(Self {
-            classes,
-            namespaces,
-        })
-    }
-}
 
 /// A claim that a new replica gets.
 pub(super) struct ClaimTemplate {
@@ -107,60 +76,7 @@ impl Provisioning<'_> {
     }
 }
 
-/// The cluster as the scheduler sees it.
-pub(in crate::storage) struct Scheduler<'a> {
-    cluster: Cluster,
-    objects: Objects,
-    classes: &'a [StorageClass],
-    nodes: BTreeMap<String, (NodeId, &'a Node)>,
-    /// By namespace and name.
-    bound: BTreeMap<(Option<String>, String), (quorate_placement::Pod, NodeId)>,
-    free: Vec<&'a PersistentVolume>,
-}
-
 impl<'a> Scheduler<'a> {
-    pub(in crate::storage) fn new(
-        responses: &'a PlacementAnswers,
-        nodes: &'a [Node],
-        pods: &[Pod],
-        volumes: &'a [PersistentVolume],
-    ) -> Result<Self, ReadError> {
-        let mut objects = Objects::default();
-        let related = responses.classes.iter().map(json);
-        for text in related.chain(responses.namespaces.iter().map(json)) {
-            objects.read(&mut text.as_slice())?;
-        }
-        let (mut cluster, mut by_name) = (Cluster::default(), BTreeMap::new());
-        for node in nodes {
-            let id = cluster.add_node(node_from_json(&json(node))?);
-            by_name.insert(node.name_any(), (id, node));
-        }
-        let (mut templates, mut bound) = (BTreeMap::new(), BTreeMap::new());
-        for (id, pod) in pods.iter().enumerate() {
-            let read = pod_from_json(&json(pod))?;
-            let node = node_of(pod).and_then(|name| by_name.get(name));
-            let Some(&(node, _)) = node.filter(|_| !read.has_ended) else {
-                continue;
-            };
-            let template = templates.entry(objects.resolve(&read.spec).template);
-            let template = *template.or_insert_with_key(|it| cluster.add_template(it.clone()));
-            let placed = quorate_placement::Pod { template, id };
-            cluster.bind(placed, node);
-            if is_terminating(pod) {
-                cluster.terminate(placed, node);
-            }
-            bound.insert((pod.namespace(), pod.name_any()), (placed, node));
-        }
-        Ok(Self {
-            cluster,
-            objects,
-            classes: &responses.classes,
-            nodes: by_name,
-            bound,
-            free: volumes.iter().filter(|it| is_available(it)).collect(),
-        })
-    }
-
     /// Succeeds if a node other than `leaving` could take a pod like this one, with new claims in place of `claims`.
     pub(super) fn place(
         &mut self,
@@ -187,48 +103,6 @@ impl<'a> Scheduler<'a> {
             );
         }
         Ok((!classes.is_empty()).then_some(Provisioning { nodes, millibytes }))
-    }
-
-    /// The nodes other than `leaving` that could take a pod like this one, without `claims` and with new volumes of
-    /// these StorageClasses. There is at least one.
-    pub(in crate::storage) fn nodes_for(
-        &mut self,
-        pod: &Pod,
-        leaving: &str,
-        claims: &[String],
-        classes: &[String],
-    ) -> Result<Vec<&'a Node>, String> {
-        let read = pod_from_json(&json(pod)).map_err(|error| error.to_string())?;
-        let mut spec = PodSpec::clone(&read.spec);
-        spec.claims.retain(|claim| !claims.contains(claim));
-        spec.ephemeral_classes
-            .extend(classes.iter().cloned().map(Some));
-        let spec = self.objects.resolve(&spec);
-        if let Some(rule) = spec.unknown_rules.first() {
-            return Err(format!(
-                "Quorate cannot determine where its pod can be scheduled: {rule}"
-            ));
-        }
-        let own = self.bound.get(&(pod.namespace(), pod.name_any()));
-        let is_open = |node: &Node| {
-            node.name_any() != leaving && node_ready(node) == Some(true) && !unschedulable(node)
-        };
-        let fitting: Vec<&Node> = self.cluster.trial(|cluster| {
-            if let Some(&(own, node)) = own {
-                cluster.unbind(own, node);
-            }
-            let template = cluster.add_template(spec.template);
-            let open = self.nodes.values().filter(|(_, node)| is_open(node));
-            let fitting = open.filter(|(id, _)| cluster.fits(template, *id).is_ok());
-            fitting.map(|(_, node)| *node).collect()
-        });
-        if fitting.is_empty() {
-            return Err(
-                "no other node has room for its pod and meets the pod's scheduling constraints"
-                    .to_owned(),
-            );
-        }
-        Ok(fitting)
     }
 
     fn class_of(&self, template: &ClaimTemplate) -> Result<&'a StorageClass, String> {
@@ -268,8 +142,4 @@ impl<'a> Scheduler<'a> {
             found.map(|at| free.remove(at)).is_some()
         })
     }
-}
-
-fn json(object: &impl Serialize) -> Vec<u8> {
-    serde_json::to_vec(object).expect("it was read from JSON")
 }

@@ -1,9 +1,9 @@
 //! Moves the primaries of databases off a machine.
 
+use super::DatabaseObject;
 use super::retirement::delete;
 use super::view::{Database, DatabaseReplica, Databases};
-use super::{DatabaseObject, node_of};
-use crate::api::unschedulable;
+use crate::api::{node_of, unschedulable};
 use crate::storage::places::Places;
 use crate::storage::requests::ApiRequests;
 use k8s_openapi::api::core::v1::{Node, Pod};

@@ -2,10 +2,11 @@
 
 use super::marks::{Retirement, retirements};
 use super::pods::{is_starting, problem};
-use super::successor::{IGNORE_CLAIM_SIZE, Scheduler};
+use super::successor::IGNORE_CLAIM_SIZE;
 use super::{DatabaseAnswers, DatabaseObject, Description, cnpg, controls, full_name, volume_name};
 use crate::api::{is_ready, is_terminating};
 use crate::storage::places::Places;
+use crate::storage::scheduler::Scheduler;
 use crate::storage::volumes::{claims_of, directory};
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Pod};
 use kube::ResourceExt as _;

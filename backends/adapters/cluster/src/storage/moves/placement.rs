@@ -2,9 +2,9 @@
 
 use super::pods::{reason_not_to_evict, users};
 use crate::storage::binding::is_fenced;
-use crate::storage::databases::successor::{PlacementAnswers, Scheduler};
 use crate::storage::local::reaches;
 use crate::storage::places::Places;
+use crate::storage::scheduler::{PlacementAnswers, Scheduler};
 use crate::storage::volumes::{claim, directory, is_retained, lasting_claims_of};
 use k8s_openapi::api::core::v1::{PersistentVolume, Pod};
 use kube::ResourceExt as _;

@@ -1,11 +1,9 @@
 //! The nodes on which pods could run if their local volumes moved with them.
 
-use super::{Scheduler, json};
-use crate::api::{node_ready, unschedulable};
+use super::Scheduler;
 use crate::storage::volumes::controller;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::ResourceExt as _;
-use quorate_kubernetes::{PodSpec, pod_from_json};
 use quorate_model::scheduling::PROVIDER;
 use quorate_placement::{Cluster, NodeId, PodTemplate, TemplateId, label};
 
@@ -25,25 +23,24 @@ impl<'a> Scheduler<'a> {
         source: &str,
         planned: &[quorate_placement::Node],
     ) -> Result<FittingNodes<'a>, String> {
-        let mut templates = pods
-            .iter()
-            .map(|it| self.template_of(it))
-            .collect::<Result<Vec<_>, _>>()?;
+        let mut templates = Vec::new();
+        for pod in pods {
+            let subject = format!("the pod {}", pod.name_any());
+            let template = self.template_of(pod, &subject, |spec| spec.claims.clear())?;
+            templates.push(self.cluster.add_template(template));
+        }
         if templates.is_empty() {
             templates.push(self.cluster.add_template(PodTemplate::default()));
         }
-        let bound = |pod: &Pod| self.bound.get(&(pod.namespace(), pod.name_any())).copied();
-        let own: Vec<_> = pods.iter().filter_map(|it| bound(it)).collect();
+        let own: Vec<_> = pods.iter().filter_map(|it| self.binding_of(it)).collect();
         let related = all.iter().filter(|it| {
             controller(it).is_some() && pods.iter().any(|pod| controller(pod) == controller(it))
         });
-        let siblings = related.filter_map(bound).filter(|it| !own.contains(it));
+        let siblings = related.filter_map(|it| self.binding_of(it));
+        let siblings = siblings.filter(|it| !own.contains(it));
         let siblings: Vec<_> = siblings.map(|(_, node)| node).collect();
         let from = self.nodes.get(source).map(|(id, _)| *id);
-        let open = self.nodes.values();
-        let open = open.filter(|(id, node)| {
-            Some(*id) != from && node_ready(node) == Some(true) && !unschedulable(node)
-        });
+        let candidates = self.candidates(source).into_iter();
         Ok(self.cluster.trial(|cluster| {
             for (pod, node) in &own {
                 cluster.unbind(*pod, *node);
@@ -52,7 +49,7 @@ impl<'a> Scheduler<'a> {
                 fits_all(cluster, &templates, node).then(|| rank(cluster, node, from, &siblings))
             };
             let existing =
-                best_first(open.filter_map(|(id, node)| Some((rank_of(cluster, *id)?, *node))));
+                best_first(candidates.filter_map(|(id, node)| Some((rank_of(cluster, id)?, node))));
             let planned = planned.iter().enumerate().filter_map(|(at, node)| {
                 cluster.trial_with_new_nodes(|cluster| {
                     let id = cluster.add_node(node.clone());
@@ -64,20 +61,6 @@ impl<'a> Scheduler<'a> {
                 planned: best_first(planned),
             }
         }))
-    }
-
-    fn template_of(&mut self, pod: &Pod) -> Result<TemplateId, String> {
-        let read = pod_from_json(&json(pod)).map_err(|error| error.to_string())?;
-        let mut spec = PodSpec::clone(&read.spec);
-        spec.claims.clear();
-        let spec = self.objects.resolve(&spec);
-        if let Some(rule) = spec.unknown_rules.first() {
-            let name = pod.name_any();
-            return Err(format!(
-                "Quorate cannot determine where the pod {name} can be scheduled: {rule}"
-            ));
-        }
-        Ok(self.cluster.add_template(spec.template))
     }
 }
 
