@@ -16,7 +16,9 @@ const BACKUP_ETCD: &str = include_str!("../scripts/backup_etcd.sh");
 const BACKUP_NODE: &str = include_str!("../scripts/backup_node.sh");
 const RESTORE_VOLUME: &str = include_str!("../scripts/restore_volume.sh");
 const KUBELET_CONNECTION: &str = include_str!("../scripts/kubelet_connection.sh");
-const IS_DISCONNECTED: &str = "sed -n '/# until quorate recover /p' /etc/kubernetes/kubelet.conf";
+/// The comment that marks the kubeconfig of a disconnected kubelet.
+const DISCONNECTION_MARKER: &str = "# until quorate recover restores ";
+const IS_DISCONNECTED: &str = "sed -n \"/$Q_MARKER/p\" /etc/kubernetes/kubelet.conf";
 const RUN_NOW: &str = "check_prepared\nload_backup_settings\nsh \"$backup_home/backup.sh\" now";
 const HAS_FILES: &str =
     "check_prepared\n[ ! -d \"$Q_PATH\" ] || ls -A \"$Q_PATH/\" | grep -vx lost+found | head -n 1";
@@ -58,16 +60,19 @@ pub fn back_up_now() -> MachineJob<'static> {
 /// Connects the kubelet to the API server, or disconnects it so that it starts only static pods.
 #[must_use]
 pub fn connect_kubelet(is_connected: bool) -> MachineJob<'static> {
-    MachineJob::changing("configure the kubelet", &[KUBELET_CONNECTION], crate::LIMIT).with(
-        "Q_CONNECTED",
-        if is_connected { "yes" } else { "no" }.to_owned(),
-    )
+    MachineJob::changing("configure the kubelet", &[KUBELET_CONNECTION], crate::LIMIT)
+        .with(
+            "Q_CONNECTED",
+            if is_connected { "yes" } else { "no" }.to_owned(),
+        )
+        .with("Q_MARKER", DISCONNECTION_MARKER.to_owned())
 }
 
 /// Prints something if the kubelet is disconnected.
 #[must_use]
 pub fn find_kubelet_disconnection() -> MachineJob<'static> {
     MachineJob::reading("read the kubeconfig", &[IS_DISCONNECTED], crate::LIMIT)
+        .with("Q_MARKER", DISCONNECTION_MARKER.to_owned())
 }
 
 /// Prints something if a directory exists and has files.

@@ -17,7 +17,7 @@ use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Duration;
 use tokio::sync::watch;
-use tracked::{PROBE_NUMBER, forget, probe, tracked};
+use tracked::{forget, probe, probes_chain, tracked};
 
 /// In these states the kernel keeps the translation for a SYN from the same port: while a connection is being opened,
 /// and for ten seconds after a reset that did not come from its client.
@@ -34,10 +34,6 @@ const RENEWAL: Duration = Duration::from_secs(2);
 
 /// So often clients that only wait are probed after a loss.
 const PROBES: u32 = 3;
-
-/// kube-router's mark for packets that a NetworkPolicy allows. A probe belongs to no tracked connection, so without it
-/// none would reach a client that has a policy for ingress.
-pub(crate) const POLICY_ALLOWS: &str = "meta mark set meta mark | 0x10000";
 
 const NO_RULES: &str = "table ip quorate-failover\ndelete table ip quorate-failover\n";
 
@@ -121,7 +117,7 @@ async fn reset(
 
 fn rules(ends: &DeadEnds, api_servers: &BTreeSet<Ipv4Addr>) -> String {
     let life = RESETS_LIFE.as_secs();
-    let mark = if ends.marks_probes { POLICY_ALLOWS } else { "" };
+    let probes = probes_chain(ends.marks_probes);
     // A client would take a reset for its SYN as a refusal, and not try again. That is right only if it has dialled the
     // pod itself, as operators and gateways do, and no Service.
     let reset = "tcp flags & syn == 0 goto end";
@@ -145,10 +141,7 @@ fn rules(ends: &DeadEnds, api_servers: &BTreeSet<Ipv4Addr>) -> String {
         {to_blocked} ct status dnat {reset}
         {to_blocked} ct status dnat drop
     }}
-    chain probes {{
-        type filter hook output priority -300;
-        tcp sequence {PROBE_NUMBER} tcp ackseq {PROBE_NUMBER} notrack {mark}
-    }}
+    {probes}
     chain forwarded {{
         type filter hook forward priority -20;
         jump resets

@@ -2,8 +2,7 @@
 //!
 //! A node confirms a fence only after it has stopped a packet, because a network plugin can bypass netfilter.
 
-use crate::connections::POLICY_ALLOWS;
-use crate::connections::tracked::{PROBE_NUMBER, probe, tracked};
+use crate::connections::tracked::{probe, probes_chain, tracked};
 use crate::exchange::{self, AgentMessage, Fences};
 use crate::system::{ErrorLog, Stored, list, run};
 use quorate_failover::Avoidance;
@@ -118,7 +117,7 @@ fn renewal(primaries: &BTreeSet<Ipv4Addr>) -> String {
 /// `connections`, which would hide the packets for a lost node from the counters.
 fn rules(primaries: &BTreeSet<Ipv4Addr>, marks_probes: bool) -> String {
     let (no_rules, renewal, life) = (no_rules(), renewal(primaries), LIFE.as_secs());
-    let mark = if marks_probes { POLICY_ALLOWS } else { "" };
+    let probes = probes_chain(marks_probes);
     let counters = primaries.iter().map(|it| format!("ip daddr {it} counter"));
     let counters = Vec::from_iter(counters).join("\n");
     format!(
@@ -129,10 +128,7 @@ fn rules(primaries: &BTreeSet<Ipv4Addr>, marks_probes: bool) -> String {
         ct status dnat meta l4proto tcp ip daddr set ct original ip daddr tcp dport set ct original proto-dst
         meta l4proto tcp reject with tcp reset
     }}
-    chain probes {{
-        type filter hook output priority -300;
-        tcp sequence {PROBE_NUMBER} tcp ackseq {PROBE_NUMBER} notrack {mark}
-    }}
+    {probes}
     chain forwarded {{
         type filter hook forward priority -21;
         ip daddr @primaries tcp dport {POSTGRES_PORT} tcp flags & rst == 0 goto fenced

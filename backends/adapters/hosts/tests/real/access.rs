@@ -33,13 +33,7 @@ impl AccessLab {
         let net = TestNetwork::start(2)?;
         let hosts = adapter(&net, lab::patience());
         let lab = Self { hosts, net };
-        let host = ResourceSpec::Host {
-            kubernetes: String::new(),
-            plane: false,
-            pods: None,
-            iscsi: false,
-            egress: quorate_manifest::manifest::Egress::default(),
-        };
+        let host = lab::host_without_kubernetes();
         assert_eq!(lab.make(host).await, Ok(Reply::Done));
         Some(lab)
     }

@@ -5,7 +5,7 @@ use quorate_hosts::{
     HostKeyStore, MachineSettings, MemoryHostKeys, SshDestination, SshDestinations, SshIdentity,
     SshTimeouts,
 };
-use quorate_model::resource::ResourceId;
+use quorate_model::resource::{ResourceId, ResourceSpec};
 use quorate_testing::{Loopback, wait_until};
 use std::fs;
 use std::net::{Ipv4Addr, TcpStream};
@@ -233,4 +233,14 @@ pub(crate) fn settings(
         timeouts: patience(),
     };
     (settings, pins)
+}
+
+pub(crate) fn host_without_kubernetes() -> ResourceSpec {
+    ResourceSpec::Host {
+        kubernetes: String::new(),
+        plane: false,
+        pods: None,
+        iscsi: false,
+        egress: quorate_manifest::manifest::Egress::default(),
+    }
 }

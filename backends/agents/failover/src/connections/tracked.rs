@@ -7,7 +7,11 @@ use std::io::{self, Read as _};
 use std::net::SocketAddrV4;
 
 /// Sequence and acknowledgement number of a probe, by which our rules know it.
-pub(crate) const PROBE_NUMBER: u32 = 0x5155_4F52;
+const PROBE_NUMBER: u32 = 0x5155_4F52;
+
+/// kube-router's mark for packets that a NetworkPolicy allows. A probe belongs to no tracked connection, so without it
+/// none would reach a client that has a policy for ingress.
+const POLICY_ALLOWS: &str = "meta mark set meta mark | 0x10000";
 
 const IPPROTO_TCP: u8 = 6;
 const IPPROTO_RAW: i32 = 255;
@@ -51,6 +55,17 @@ pub(super) fn forget(connections: &[TrackedConnection]) -> io::Result<()> {
         }
     }
     Ok(())
+}
+
+/// The nftables chain that exempts probes from connection tracking, and optionally marks them for kube-router.
+pub(crate) fn probes_chain(marks_probes: bool) -> String {
+    let mark = if marks_probes { POLICY_ALLOWS } else { "" };
+    format!(
+        "chain probes {{
+        type filter hook output priority -300;
+        tcp sequence {PROBE_NUMBER} tcp ackseq {PROBE_NUMBER} notrack {mark}
+    }}"
+    )
 }
 
 /// Sends each client a segment outside of its window, as a keepalive of its server. The client answers with an ACK

@@ -61,13 +61,7 @@ impl HaproxyLab {
         let (settings, _) = lab::settings(net.reaches());
         let hosts = MachineAdapter::new(settings);
         let world = Self { hosts, net };
-        let host = ResourceSpec::Host {
-            kubernetes: String::new(),
-            plane: false,
-            pods: None,
-            iscsi: false,
-            egress: quorate_manifest::manifest::Egress::default(),
-        };
+        let host = lab::host_without_kubernetes();
         for node in &world.net.nodes[1..] {
             node.by_hand(&server(&format!("n{}", node.number)));
         }
