@@ -23,6 +23,7 @@ pub(crate) struct VendorContext<'a> {
     pub(crate) now: Time,
     pub(crate) request: &'a VendorRequest,
     pub(crate) faults: &'a mut VendorFaults,
+    pub(crate) interference: &'a RequestFaults,
 }
 
 impl<'a> VendorContext<'a> {
@@ -134,11 +135,10 @@ impl FakeAccount {
     /// request with a valid token counts towards the limits for its method.
     pub(crate) fn admit(
         &mut self,
-        now: Time,
-        request: &VendorRequest,
+        context: &VendorContext<'_>,
         token: Option<&str>,
-        interference: &RequestFaults,
     ) -> Result<(), DeniedRequest> {
+        let (now, request, interference) = (context.now, context.request, context.interference);
         let given = token.filter(|given| !given.is_empty());
         match (given, &self.token) {
             (None, _) => return Err(DeniedRequest::MissingToken),
@@ -165,11 +165,10 @@ impl FakeAccount {
     /// Adds the headers about the rate limit.
     pub(crate) fn with_rate_limit(
         &self,
-        now: Time,
-        interference: &RequestFaults,
+        context: &VendorContext<'_>,
         mut response: VendorResponse,
     ) -> VendorResponse {
-        let throttled = interference.throttled;
+        let (now, throttled) = (context.now, context.interference.throttled);
         let bucket = &self.buckets[0];
         let reset = if self.reports_next_request {
             now + bucket.wait(now, 1, 1)
@@ -190,6 +189,18 @@ impl FakeAccount {
             ),
         ]);
         response
+    }
+
+    /// Adds the header `Retry-After`. The wait is that of a throttling fault, or else `default_wait`.
+    pub(crate) fn add_retry_after(
+        &self,
+        context: &VendorContext<'_>,
+        default_wait: Span,
+        response: &mut VendorResponse,
+    ) {
+        let wait = context.interference.throttled.unwrap_or(default_wait);
+        let seconds = self.calendar.client_seconds(context.now, wait);
+        response.headers.push(("retry-after", seconds.to_string()));
     }
 
     /// The gateway of public addresses: the first one of the range.
@@ -213,6 +224,17 @@ impl FakeAccount {
     pub(crate) fn count(&mut self, kind: &str, name: &str) {
         let key = (kind.to_owned(), name.to_owned());
         *self.made.entry(key).or_insert(0) += 1;
+    }
+
+    /// Counts a created object, and returns the time from which lists show it.
+    pub(crate) fn register(
+        &mut self,
+        context: &mut VendorContext<'_>,
+        kind: &str,
+        name: &str,
+    ) -> Time {
+        self.count(kind, name);
+        context.now + self.lag(context, kind, name, "listed")
     }
 
     /// How often each object was created, by kind and name.
@@ -253,6 +275,17 @@ impl FakeAccount {
             .faults
             .strikes(context.now, VendorFaultVerb::FailedBuild, target);
         (lasts, failed.is_none())
+    }
+
+    /// How long the deletion of a machine takes.
+    pub(crate) fn deletion_time(
+        &self,
+        context: &mut VendorContext<'_>,
+        kind: &str,
+        name: &str,
+    ) -> Span {
+        let mut rng = self.rng(kind, name, "delete");
+        context.slowed(self.profile.delete.draw(&mut rng))
     }
 
     /// The delay until lists show a change of this object.

@@ -28,17 +28,14 @@ mod tests;
 use crate::account::{DeniedRequest, FakeAccount, VendorContext};
 use crate::clock::ScaledCalendar;
 use crate::cloud::{ServedApi, VendorModel};
-use crate::faults::VendorFaults;
 use crate::machines::SimulatedMachine;
-use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
+use crate::wire::{VendorRequest, VendorResponse};
 use crate::{FakeCloudObject, FakeCloudSettings};
 use form::{Ec2Refusal, Ec2Result, Form, xml};
 use limits::ActionLimits;
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::{Span, Time};
-use quorate_world::cloud::ProviderProfile;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 use store::{Ec2Store, GATEWAY, GROUP, INSTANCE, ROUTES, SPREAD, SUBNET, VPC, select};
 
 pub(crate) const API: ServedApi = ServedApi {
@@ -246,8 +243,8 @@ fn parameter(region: &str, body: &[u8]) -> Ec2Result<Value> {
 }
 
 impl VendorModel for FakeAws {
-    fn profile(&self) -> &'static ProviderProfile {
-        self.account.profile
+    fn account(&self) -> &FakeAccount {
+        &self.account
     }
 
     /// All requests have the same path: faults and the log name their actions.
@@ -260,14 +257,12 @@ impl VendorModel for FakeAws {
         Some(format!("{prefix}/{action}"))
     }
 
-    fn answer(
-        &mut self,
-        now: Time,
-        request: &VendorRequest,
-        faults: &mut VendorFaults,
-        interference: &RequestFaults,
-    ) -> VendorResponse {
+    fn advance(&mut self, now: Time) {
         self.store.pass(now);
+    }
+
+    fn respond(&mut self, context: &mut VendorContext<'_>) -> VendorResponse {
+        let request = context.request;
         let proof = Credential::of(request);
         let region = proof.as_ref().map_or("", |proof| proof.region);
         let key = proof.as_ref().map(|proof| proof.key);
@@ -275,20 +270,15 @@ impl VendorModel for FakeAws {
             .path
             .trim_start_matches(DRY_RUN)
             .trim_start_matches('/');
-        let admitted = self.account.admit(now, request, key, interference);
+        let admitted = self.account.admit(context, key);
         let admitted = admitted.and_then(|()| match &mut self.limits {
-            Some(limits) => limits.admit(now, region, action),
+            Some(limits) => limits.admit(context.now, region, action),
             None => Ok(()),
         });
-        let mut context = VendorContext {
-            now,
-            request,
-            faults,
-        };
         let as_json = request.headers.contains_key(TARGET);
         let outcome = admitted.map_err(refusal).and_then(|()| {
             if !as_json {
-                self.route(&mut context, region, action)
+                self.route(context, region, action)
             } else if action == "GetServiceQuota" {
                 self.service_quota(&request.body)
             } else if action == "GetAccountPlanState" {
@@ -308,22 +298,15 @@ impl VendorModel for FakeAws {
         }
     }
 
-    fn things(&mut self, now: Time) -> Vec<FakeCloudObject> {
-        self.store.pass(now);
+    fn things(&self) -> Vec<FakeCloudObject> {
         self.store.things()
     }
 
-    fn machines(&mut self, now: Time) -> Vec<SimulatedMachine> {
-        self.store.pass(now);
+    fn machines(&self) -> Vec<SimulatedMachine> {
         self.store.machines()
     }
 
-    fn company_objects(&mut self, now: Time) -> Value {
-        self.store.pass(now);
+    fn company_objects(&self) -> Value {
         self.store.company_objects()
-    }
-
-    fn made(&self) -> &BTreeMap<(String, String), u64> {
-        self.account.made()
     }
 }

@@ -28,15 +28,11 @@ mod token;
 use crate::account::{DeniedRequest, FakeAccount, VendorContext};
 use crate::clock::ScaledCalendar;
 use crate::cloud::{ServedApi, VendorModel};
-use crate::faults::VendorFaults;
 use crate::machines::SimulatedMachine;
-use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
+use crate::wire::VendorResponse;
 use crate::{FakeCloudObject, FakeCloudSettings};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::{Span, Time};
-use quorate_world::cloud::ProviderProfile;
-use refusal::AzureRefusal;
-use std::collections::BTreeMap;
 use store::ArmStore;
 
 /// The only subscription.
@@ -78,13 +74,6 @@ impl FakeAzure {
         }
     }
 
-    /// A wait in whole seconds of the client's own clock, which is slower.
-    fn client_seconds(&self, now: Time, wait: Span) -> u64 {
-        let calendar = self.account.calendar;
-        let seconds = calendar.unix_seconds(now + wait) - calendar.unix_seconds(now);
-        seconds.max(1)
-    }
-
     /// The headers that say where clients ask how far some work is, and when. `path` is that below the
     /// subscription.
     fn progress(
@@ -97,83 +86,49 @@ impl FakeAzure {
         let host = context.request.headers.get("host");
         let host = host.map_or("management.azure.com", String::as_str);
         let address = format!("http://{host}/subscriptions/{SUBSCRIPTION}/{path}");
-        let seconds = self.client_seconds(context.now, wait);
+        let seconds = self.account.calendar.client_seconds(context.now, wait);
         vec![(header, address), ("retry-after", seconds.to_string())]
-    }
-
-    /// The vendor's answer to a request that it does not look at.
-    fn denied(&self, now: Time, denied: DeniedRequest, faults: &RequestFaults) -> AzureRefusal {
-        match denied {
-            DeniedRequest::MissingToken => AzureRefusal::of(
-                401,
-                "AuthenticationFailed",
-                "Authentication failed. The 'Authorization' header is missing.",
-            ),
-            DeniedRequest::WrongToken => AzureRefusal::of(
-                401,
-                "InvalidAuthenticationToken",
-                "The access token is invalid.",
-            ),
-            DeniedRequest::RateLimited(limit) => {
-                let wait = faults.throttled.unwrap_or(limit.interval);
-                AzureRefusal::throttled(self.client_seconds(now, wait))
-            }
-            DeniedRequest::Failed(status, code) => AzureRefusal::failure(status, code.as_deref()),
-        }
     }
 }
 
 impl VendorModel for FakeAzure {
-    fn profile(&self) -> &'static ProviderProfile {
-        self.account.profile
+    fn account(&self) -> &FakeAccount {
+        &self.account
     }
 
-    fn answer(
-        &mut self,
-        now: Time,
-        request: &VendorRequest,
-        faults: &mut VendorFaults,
-        interference: &RequestFaults,
-    ) -> VendorResponse {
+    fn advance(&mut self, now: Time) {
         self.store.pass(now);
-        let wanted = token::wanted(request);
-        let given = wanted.as_deref().or_else(|| request.bearer());
-        if let Err(denied) = self.account.admit(now, request, given, interference) {
-            return match (denied, &wanted) {
-                (DeniedRequest::MissingToken | DeniedRequest::WrongToken, Some(_)) => {
-                    token::refused()
+    }
+
+    fn respond(&mut self, context: &mut VendorContext<'_>) -> VendorResponse {
+        let secret = token::wanted(context.request);
+        let given = secret.as_deref().or_else(|| context.request.bearer());
+        match (self.account.admit(context, given), secret) {
+            (Ok(()), None) => self.route(context).unwrap_or_else(refusal::response),
+            (Ok(()), Some(secret)) => token::issued(&secret),
+            (Err(DeniedRequest::MissingToken | DeniedRequest::WrongToken), Some(_)) => {
+                token::refused()
+            }
+            (Err(cause), _) => {
+                let mut response = refusal::response(refusal::denied(cause.clone()));
+                if let DeniedRequest::RateLimited(limit) = cause {
+                    self.account
+                        .add_retry_after(context, limit.interval, &mut response);
                 }
-                (denied, _) => self.denied(now, denied, interference).answer(),
-            };
+                response
+            }
         }
-        if let Some(secret) = wanted {
-            return token::issued(&secret);
-        }
-        let mut context = VendorContext {
-            now,
-            request,
-            faults,
-        };
-        let outcome = self.route(&mut context);
-        outcome.unwrap_or_else(AzureRefusal::answer)
     }
 
-    fn things(&mut self, now: Time) -> Vec<FakeCloudObject> {
-        self.store.pass(now);
+    fn things(&self) -> Vec<FakeCloudObject> {
         self.store.things()
     }
 
-    fn machines(&mut self, now: Time) -> Vec<SimulatedMachine> {
-        self.store.pass(now);
+    fn machines(&self) -> Vec<SimulatedMachine> {
         self.store.machines()
     }
 
-    fn company_objects(&mut self, now: Time) -> serde_json::Value {
-        self.store.pass(now);
+    fn company_objects(&self) -> serde_json::Value {
         self.store.company_objects()
-    }
-
-    fn made(&self) -> &BTreeMap<(String, String), u64> {
-        self.account.made()
     }
 }

@@ -77,6 +77,11 @@ impl ScaledCalendar {
         (self.zero_ns + (at.0 as f64 / self.speed) as u64).div_ceil(1_000_000_000)
     }
 
+    /// A wait in whole seconds of the client's clock, at least one: the value of `Retry-After`.
+    pub(crate) fn client_seconds(self, now: Time, wait: Span) -> u64 {
+        (self.unix_seconds(now + wait) - self.unix_seconds(now)).max(1)
+    }
+
     /// As in RFC 3339, in UTC, with whole seconds.
     pub(crate) fn timestamp(self, at: Time) -> String {
         let ns = self.zero_ns + (at.0 as f64 / self.speed) as u64;

@@ -2,6 +2,7 @@
 //!
 //! A state machine: requests and times come in, answers go out. Knows no socket and no clock.
 
+use crate::account::{FakeAccount, VendorContext};
 use crate::clock::ScaledCalendar;
 use crate::faults::{VendorFaultTarget, VendorFaultVerb, VendorFaults};
 use crate::machines::SimulatedMachine;
@@ -9,13 +10,11 @@ use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
 use crate::{FakeCloudObject, FakeCloudSettings, LoggedEnd, LoggedRequest};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::{Seed, hash_name, mix};
-use quorate_world::cloud::ProviderProfile;
 use std::collections::BTreeMap;
 
 /// The model of one vendor's API.
 pub(crate) trait VendorModel: Send {
-    /// The delays of this vendor.
-    fn profile(&self) -> &'static ProviderProfile;
+    fn account(&self) -> &FakeAccount;
     /// What faults and the log call a request's path, if that is another.
     fn path_of(&self, _request: &VendorRequest) -> Option<String> {
         None
@@ -24,25 +23,59 @@ pub(crate) trait VendorModel: Send {
     fn holds(&self, _now: Time, _request: &VendorRequest) -> Span {
         Span::ZERO
     }
-    fn answer(
+    /// Completes the work that has ended by now. The methods below require this call before them.
+    fn advance(&mut self, _now: Time) {}
+    /// Admits a request and executes it.
+    fn respond(&mut self, context: &mut VendorContext<'_>) -> VendorResponse;
+    /// All objects, in the order of their creation.
+    fn things(&self) -> Vec<FakeCloudObject>;
+    /// The servers for which machines run, if there is a host for them.
+    fn machines(&self) -> Vec<SimulatedMachine> {
+        Vec::new()
+    }
+    /// The complete state of the company's network and its machine, if the account has them.
+    fn company_objects(&self) -> serde_json::Value {
+        serde_json::Value::Null
+    }
+}
+
+impl dyn VendorModel {
+    /// Returns the model, advanced to this time.
+    pub(crate) fn at(&mut self, now: Time) -> &mut Self {
+        self.advance(now);
+        self
+    }
+
+    pub(crate) fn answer(
         &mut self,
         now: Time,
         request: &VendorRequest,
         faults: &mut VendorFaults,
         interference: &RequestFaults,
-    ) -> VendorResponse;
-    /// All objects, in the order of their creation.
-    fn things(&mut self, now: Time) -> Vec<FakeCloudObject>;
-    /// The servers for which machines run, if there is a host for them.
-    fn machines(&mut self, _now: Time) -> Vec<SimulatedMachine> {
-        Vec::new()
+    ) -> VendorResponse {
+        let mut context = VendorContext {
+            now,
+            request,
+            faults,
+            interference,
+        };
+        self.at(now).respond(&mut context)
     }
-    /// The complete state of the company's network and its machine, if the account has them.
-    fn company_objects(&mut self, _now: Time) -> serde_json::Value {
-        serde_json::Value::Null
+}
+
+impl FakeCloudObject {
+    /// Returns an object without labels, state, addresses or user data.
+    pub(crate) fn named(kind: &str, id: u64, name: &str) -> Self {
+        Self {
+            kind: kind.to_owned(),
+            id,
+            name: name.to_owned(),
+            labels: BTreeMap::new(),
+            state: String::new(),
+            private: Vec::new(),
+            user_data: None,
+        }
     }
-    /// How often each object was created, by kind and name.
-    fn made(&self) -> &BTreeMap<(String, String), u64>;
 }
 
 /// Makes the model of a vendor's API.
@@ -108,7 +141,7 @@ impl FakeCloudModel {
         let nth = self.repeats.entry(what).or_insert(0);
         *nth += 1;
         let mut rng = self.seed.stream_of(mix(what) ^ *nth, "travel");
-        Span(self.vendor.profile().request.draw(&mut rng).0 / 2)
+        Span(self.vendor.account().profile.request.draw(&mut rng).0 / 2)
     }
 
     /// Carries out a request, as far as the faults allow.

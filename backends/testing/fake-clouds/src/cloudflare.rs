@@ -10,15 +10,13 @@ mod responses;
 #[cfg(test)]
 mod tests;
 
-use crate::account::{DeniedRequest, FakeAccount};
+use crate::account::{DeniedRequest, FakeAccount, VendorContext};
 use crate::clock::ScaledCalendar;
 use crate::cloud::{ServedApi, VendorModel};
-use crate::faults::VendorFaults;
-use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
+use crate::wire::{VendorRequest, VendorResponse};
 use crate::{FakeCloudObject, FakeCloudSettings};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::Time;
-use quorate_world::cloud::ProviderProfile;
 use records::DnsRecord;
 use responses::{CloudflareRefusal, CloudflareResult, listed, success};
 use serde_json::{Value, json};
@@ -162,36 +160,20 @@ impl DnsZone {
 }
 
 impl VendorModel for FakeCloudflare {
-    fn profile(&self) -> &'static ProviderProfile {
-        self.account.profile
+    fn account(&self) -> &FakeAccount {
+        &self.account
     }
 
-    fn answer(
-        &mut self,
-        now: Time,
-        request: &VendorRequest,
-        _: &mut VendorFaults,
-        interference: &RequestFaults,
-    ) -> VendorResponse {
-        let admitted = self
-            .account
-            .admit(now, request, request.bearer(), interference);
+    fn respond(&mut self, context: &mut VendorContext<'_>) -> VendorResponse {
+        let admitted = self.account.admit(context, context.request.bearer());
         let outcome = admitted.map_err(refusal);
-        let outcome = outcome.and_then(|()| self.route(now, request));
-        let answer = outcome.unwrap_or_else(CloudflareRefusal::answer);
-        self.account.with_rate_limit(now, interference, answer)
+        let outcome = outcome.and_then(|()| self.route(context.now, context.request));
+        let response = outcome.unwrap_or_else(CloudflareRefusal::answer);
+        self.account.with_rate_limit(context, response)
     }
 
-    fn things(&mut self, _: Time) -> Vec<FakeCloudObject> {
-        let thing = |kind: &str, id: u64, name: &str| FakeCloudObject {
-            kind: kind.to_owned(),
-            id,
-            name: name.to_owned(),
-            labels: BTreeMap::new(),
-            state: String::new(),
-            private: Vec::new(),
-            user_data: None,
-        };
+    fn things(&self) -> Vec<FakeCloudObject> {
+        let thing = FakeCloudObject::named;
         let mut all = Vec::new();
         for (id, zone) in &self.zones {
             all.push(thing("zone", *id, &zone.name));
@@ -200,9 +182,5 @@ impl VendorModel for FakeCloudflare {
         }
         all.sort_by_key(|thing| thing.id);
         all
-    }
-
-    fn made(&self) -> &BTreeMap<(String, String), u64> {
-        self.account.made()
     }
 }

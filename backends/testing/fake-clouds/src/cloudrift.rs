@@ -9,9 +9,9 @@ mod instances;
 use crate::FakeCloudObject;
 use crate::account::{FakeAccount, VendorContext};
 use crate::cloud::ServedApi;
-use crate::json_cloud::{JsonObject, JsonRefusal, JsonResult, JsonStore, JsonVendor, json_model};
+use crate::json_cloud::{JsonObject, JsonStore, JsonVendor, json_model};
 use crate::machines::SimulatedMachine;
-use crate::wire::{VendorRequest, VendorResponse};
+use crate::wire::{VendorRefusal, VendorRequest, VendorResponse, VendorResult};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::Time;
 use serde_json::{Map, Value, json};
@@ -37,13 +37,16 @@ const VERSION: &str = "2026-10-12";
 struct FakeCloudRift;
 
 /// Returns the data of a request, which has to follow a supported version.
-fn data_of(request: &VendorRequest) -> JsonResult<Value> {
+fn data_of(request: &VendorRequest) -> VendorResult<Value> {
     let body: Map<String, Value> = serde_json::from_slice(&request.body).unwrap_or_default();
     if !body.keys().eq(["version", "data"]) {
-        return Err(JsonRefusal::new(400, "expected `version`, and then `data`"));
+        return Err(VendorRefusal::new(
+            400,
+            "expected `version`, and then `data`",
+        ));
     }
     if body["version"].as_str() < Some(VERSION) {
-        return Err(JsonRefusal::new(400, "unsupported version"));
+        return Err(VendorRefusal::new(400, "unsupported version"));
     }
     Ok(body["data"].clone())
 }
@@ -57,10 +60,10 @@ impl JsonVendor for FakeCloudRift {
         &mut self,
         store: &mut JsonStore,
         context: &mut VendorContext<'_>,
-    ) -> JsonResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let request = context.request;
         if request.method != "POST" {
-            return Err(JsonRefusal::new(405, "method not allowed"));
+            return Err(VendorRefusal::new(405, "method not allowed"));
         }
         let data = match request.path.as_str() {
             "/auth/me" => json!({
@@ -80,7 +83,7 @@ impl JsonVendor for FakeCloudRift {
                 instances::act(store, context, &data_of(request)?)?;
                 json!({})
             }
-            _ => return Err(JsonRefusal::new(404, "not found")),
+            _ => return Err(VendorRefusal::new(404, "not found")),
         };
         Ok(VendorResponse::new(
             200,
@@ -88,7 +91,7 @@ impl JsonVendor for FakeCloudRift {
         ))
     }
 
-    fn error_body(&self, refusal: &JsonRefusal) -> Value {
+    fn error_body(&self, refusal: &VendorRefusal) -> Value {
         json!(refusal.message)
     }
 

@@ -22,18 +22,14 @@ mod tags;
 mod tests;
 mod vpcs;
 
-use crate::account::{DeniedRequest, FakeAccount, VendorContext};
+use crate::account::{FakeAccount, VendorContext};
 use crate::clock::ScaledCalendar;
 use crate::cloud::{ServedApi, VendorModel};
-use crate::faults::VendorFaults;
 use crate::machines::SimulatedMachine;
-use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
+use crate::wire::VendorResponse;
 use crate::{FakeCloudObject, FakeCloudSettings};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::Time;
-use quorate_world::cloud::ProviderProfile;
-use refusal::DigitalOceanRefusal;
-use std::collections::BTreeMap;
 use store::DigitalOceanStore;
 
 pub(crate) const API: ServedApi = ServedApi {
@@ -59,55 +55,28 @@ impl FakeDigitalOcean {
     }
 }
 
-/// The vendor's message for a refused request.
-fn refusal(denied: DeniedRequest) -> DigitalOceanRefusal {
-    match denied {
-        DeniedRequest::MissingToken | DeniedRequest::WrongToken => {
-            DigitalOceanRefusal::of(401, "Unable to authenticate you")
-        }
-        DeniedRequest::RateLimited(_) => DigitalOceanRefusal::of(429, "API Rate limit exceeded."),
-        DeniedRequest::Failed(status, id) => DigitalOceanRefusal::failure(status, id.as_deref()),
-    }
-}
-
 impl VendorModel for FakeDigitalOcean {
-    fn profile(&self) -> &'static ProviderProfile {
-        self.account.profile
+    fn account(&self) -> &FakeAccount {
+        &self.account
     }
 
-    fn answer(
-        &mut self,
-        now: Time,
-        request: &VendorRequest,
-        faults: &mut VendorFaults,
-        interference: &RequestFaults,
-    ) -> VendorResponse {
+    fn advance(&mut self, now: Time) {
         self.pass(now);
-        let admitted = self
-            .account
-            .admit(now, request, request.bearer(), interference);
-        let mut context = VendorContext {
-            now,
-            request,
-            faults,
-        };
-        let outcome = admitted.map_err(refusal);
-        let outcome = outcome.and_then(|()| self.route(&mut context));
-        let answer = outcome.unwrap_or_else(DigitalOceanRefusal::answer);
-        self.account.with_rate_limit(now, interference, answer)
     }
 
-    fn things(&mut self, now: Time) -> Vec<FakeCloudObject> {
-        self.pass(now);
+    fn respond(&mut self, context: &mut VendorContext<'_>) -> VendorResponse {
+        let admitted = self.account.admit(context, context.request.bearer());
+        let outcome = admitted.map_err(refusal::denied);
+        let outcome = outcome.and_then(|()| self.route(context));
+        let response = outcome.unwrap_or_else(refusal::response);
+        self.account.with_rate_limit(context, response)
+    }
+
+    fn things(&self) -> Vec<FakeCloudObject> {
         self.store.things()
     }
 
-    fn machines(&mut self, now: Time) -> Vec<SimulatedMachine> {
-        self.pass(now);
+    fn machines(&self) -> Vec<SimulatedMachine> {
         self.store.machines()
-    }
-
-    fn made(&self) -> &BTreeMap<(String, String), u64> {
-        self.account.made()
     }
 }

@@ -11,11 +11,9 @@ mod objects;
 use crate::FakeCloudObject;
 use crate::account::{FakeAccount, VendorContext};
 use crate::cloud::ServedApi;
-use crate::json_cloud::{
-    JsonFields, JsonObject, JsonRefusal, JsonResult, JsonStore, JsonVendor, json_model,
-};
+use crate::json_cloud::{JsonFields, JsonObject, JsonStore, JsonVendor, json_model};
 use crate::machines::SimulatedMachine;
-use crate::wire::{VendorRequest, VendorResponse};
+use crate::wire::{VendorRefusal, VendorRequest, VendorResponse, VendorResult};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use quorate_manifest::manifest::ProviderKind;
@@ -61,7 +59,7 @@ struct Scope<'a> {
 
 impl Scope<'_> {
     /// Returns the ID in a field such as `"instance": {"id": ...}`.
-    fn reference(&self, field: &str) -> JsonResult<String> {
+    fn reference(&self, field: &str) -> VendorResult<String> {
         match self.fields.object(field)? {
             Some(object) => Ok(object.text("id")?.to_owned()),
             None => self.fields.wrong(field, "is missing"),
@@ -78,8 +76,8 @@ impl Scope<'_> {
     }
 }
 
-fn not_found() -> JsonRefusal {
-    JsonRefusal::new(404, "The resource was not found.")
+fn not_found() -> VendorRefusal {
+    VendorRefusal::new(404, "The resource was not found.")
 }
 
 fn find<'a>(
@@ -87,7 +85,7 @@ fn find<'a>(
     kind: &str,
     parent: &str,
     id: &str,
-) -> JsonResult<&'a mut JsonObject> {
+) -> VendorResult<&'a mut JsonObject> {
     let found = Some(store.get_mut(kind, id)?);
     found
         .filter(|it| it.hidden["parent"] == parent)
@@ -116,7 +114,7 @@ impl FakeExoscale {
         &mut self,
         store: &mut JsonStore,
         context: &mut VendorContext<'_>,
-    ) -> JsonResult<Value> {
+    ) -> VendorResult<Value> {
         let request = context.request;
         let zone = request.headers.get(":path").and_then(|it| split_zone(it));
         let zone = zone.map_or("ch-gva-2", |it| it.0);
@@ -210,11 +208,11 @@ impl JsonVendor for FakeExoscale {
         &mut self,
         store: &mut JsonStore,
         context: &mut VendorContext<'_>,
-    ) -> JsonResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         Ok(VendorResponse::new(200, self.execute(store, context)?))
     }
 
-    fn error_body(&self, refusal: &JsonRefusal) -> Value {
+    fn error_body(&self, refusal: &VendorRefusal) -> Value {
         json!({"message": refusal.code.as_ref().unwrap_or(&refusal.message)})
     }
 

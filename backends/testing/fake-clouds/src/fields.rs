@@ -2,34 +2,34 @@
 //!
 //! Unknown fields are ignored, as the vendors do. The vendor's model writes the error messages.
 
+use crate::wire::{VendorRefusal, VendorResult};
 use ipnet::Ipv4Net;
 use serde_json::{Map, Value};
 use std::marker::PhantomData;
 use std::net::Ipv4Addr;
 
 /// The vendor's errors for an invalid body.
-pub(crate) trait RequestFieldError: Sized {
+pub(crate) trait FieldErrors {
     /// The body is not a JSON object.
-    fn malformed() -> Self;
-    fn invalid(field: &str, why: &str) -> Self;
+    fn malformed() -> VendorRefusal;
+    fn invalid(field: &str, why: &str) -> VendorRefusal;
 }
 
 /// A JSON object in a request's body.
-#[derive(Debug, Clone)]
-pub(crate) struct RequestFields<R> {
+pub(crate) struct RequestFields<E> {
     map: Map<String, Value>,
     /// The path to the object, for messages.
     prefix: String,
-    errors: PhantomData<fn() -> R>,
+    errors: PhantomData<fn() -> E>,
 }
 
-impl<R: RequestFieldError> RequestFields<R> {
+impl<E: FieldErrors> RequestFields<E> {
     /// An empty body counts as an empty object.
-    pub(crate) fn read(body: &[u8]) -> Result<Self, R> {
+    pub(crate) fn read(body: &[u8]) -> VendorResult<Self> {
         let map = match serde_json::from_slice(body) {
             _ if body.is_empty() => Map::new(),
             Ok(Value::Object(map)) => map,
-            Ok(_) | Err(_) => return Err(R::malformed()),
+            Ok(_) | Err(_) => return Err(E::malformed()),
         };
         Ok(Self::within(map, String::new()))
     }
@@ -47,8 +47,8 @@ impl<R: RequestFieldError> RequestFields<R> {
         format!("{}{name}", self.prefix)
     }
 
-    pub(crate) fn wrong<T>(&self, name: &str, why: &str) -> Result<T, R> {
-        Err(R::invalid(&self.full(name), why))
+    pub(crate) fn wrong<T>(&self, name: &str, why: &str) -> VendorResult<T> {
+        Err(E::invalid(&self.full(name), why))
     }
 
     /// `None` if the field is missing or null.
@@ -56,7 +56,7 @@ impl<R: RequestFieldError> RequestFields<R> {
         self.map.get(name).filter(|value| !value.is_null())
     }
 
-    fn must<T>(&self, name: &str, found: Option<T>) -> Result<T, R> {
+    fn must<T>(&self, name: &str, found: Option<T>) -> VendorResult<T> {
         found.map_or_else(|| self.wrong(name, "is missing"), Ok)
     }
 
@@ -65,7 +65,7 @@ impl<R: RequestFieldError> RequestFields<R> {
         name: &str,
         what: &str,
         read: impl Fn(&'a Value) -> Option<T>,
-    ) -> Result<Option<T>, R> {
+    ) -> VendorResult<Option<T>> {
         let Some(value) = self.get(name) else {
             return Ok(None);
         };
@@ -75,41 +75,41 @@ impl<R: RequestFieldError> RequestFields<R> {
         }
     }
 
-    pub(crate) fn maybe_text(&self, name: &str) -> Result<Option<&str>, R> {
+    pub(crate) fn maybe_text(&self, name: &str) -> VendorResult<Option<&str>> {
         self.typed(name, "must be a string", Value::as_str)
     }
 
-    pub(crate) fn text(&self, name: &str) -> Result<&str, R> {
+    pub(crate) fn text(&self, name: &str) -> VendorResult<&str> {
         self.maybe_text(name)
             .and_then(|found| self.must(name, found))
     }
 
-    pub(crate) fn maybe_number(&self, name: &str) -> Result<Option<u64>, R> {
+    pub(crate) fn maybe_number(&self, name: &str) -> VendorResult<Option<u64>> {
         self.typed(name, "must be an integer", Value::as_u64)
     }
 
-    pub(crate) fn number(&self, name: &str) -> Result<u64, R> {
+    pub(crate) fn number(&self, name: &str) -> VendorResult<u64> {
         self.maybe_number(name)
             .and_then(|found| self.must(name, found))
     }
 
-    pub(crate) fn flag(&self, name: &str, default: bool) -> Result<bool, R> {
+    pub(crate) fn flag(&self, name: &str, default: bool) -> VendorResult<bool> {
         let found = self.typed(name, "must be a boolean", Value::as_bool)?;
         Ok(found.unwrap_or(default))
     }
 
-    pub(crate) fn list(&self, name: &str) -> Result<&[Value], R> {
+    pub(crate) fn list(&self, name: &str) -> VendorResult<&[Value]> {
         let found = self.typed(name, "must be an array", Value::as_array)?;
         Ok(found.map_or(&[], Vec::as_slice))
     }
 
     /// A required array.
-    pub(crate) fn given_list(&self, name: &str) -> Result<&[Value], R> {
+    pub(crate) fn given_list(&self, name: &str) -> VendorResult<&[Value]> {
         self.must(name, self.get(name))?;
         self.list(name)
     }
 
-    pub(crate) fn numbers(&self, name: &str) -> Result<Vec<u64>, R> {
+    pub(crate) fn numbers(&self, name: &str) -> VendorResult<Vec<u64>> {
         let each = self.list(name)?.iter().map(|value| {
             value
                 .as_u64()
@@ -118,7 +118,7 @@ impl<R: RequestFieldError> RequestFields<R> {
         each.collect()
     }
 
-    pub(crate) fn texts(&self, name: &str) -> Result<Vec<String>, R> {
+    pub(crate) fn texts(&self, name: &str) -> VendorResult<Vec<String>> {
         let each = self.list(name)?.iter().map(|value| match value.as_str() {
             Some(text) => Ok(text.to_owned()),
             None => self.wrong(name, "must hold strings"),
@@ -126,12 +126,12 @@ impl<R: RequestFieldError> RequestFields<R> {
         each.collect()
     }
 
-    pub(crate) fn object(&self, name: &str) -> Result<Option<Self>, R> {
+    pub(crate) fn object(&self, name: &str) -> VendorResult<Option<Self>> {
         let found = self.typed(name, "must be an object", Value::as_object)?;
         Ok(found.map(|map| Self::within(map.clone(), format!("{}.", self.full(name)))))
     }
 
-    pub(crate) fn objects(&self, name: &str) -> Result<Vec<Self>, R> {
+    pub(crate) fn objects(&self, name: &str) -> VendorResult<Vec<Self>> {
         let each = self.list(name)?.iter().enumerate();
         let each = each.map(|(at, value)| match value {
             Value::Object(map) => {
@@ -143,7 +143,7 @@ impl<R: RequestFieldError> RequestFields<R> {
         each.collect()
     }
 
-    pub(crate) fn maybe_address(&self, name: &str) -> Result<Option<Ipv4Addr>, R> {
+    pub(crate) fn maybe_address(&self, name: &str) -> VendorResult<Option<Ipv4Addr>> {
         let Some(text) = self.maybe_text(name)? else {
             return Ok(None);
         };
@@ -153,7 +153,7 @@ impl<R: RequestFieldError> RequestFields<R> {
         }
     }
 
-    pub(crate) fn maybe_block(&self, name: &str) -> Result<Option<Ipv4Net>, R> {
+    pub(crate) fn maybe_block(&self, name: &str) -> VendorResult<Option<Ipv4Net>> {
         let Some(text) = self.maybe_text(name)? else {
             return Ok(None);
         };
@@ -170,13 +170,13 @@ impl<R: RequestFieldError> RequestFields<R> {
         Ok(Some(block))
     }
 
-    pub(crate) fn block(&self, name: &str) -> Result<Ipv4Net, R> {
+    pub(crate) fn block(&self, name: &str) -> VendorResult<Ipv4Net> {
         self.maybe_block(name)
             .and_then(|found| self.must(name, found))
     }
 
     /// A name of up to `longest` characters, with any characters.
-    pub(crate) fn name(&self, longest: usize) -> Result<String, R> {
+    pub(crate) fn name(&self, longest: usize) -> VendorResult<String> {
         let name = self.text("name")?;
         if name.is_empty() || name.chars().count() > longest {
             let why = format!("must have 1 to {longest} characters");

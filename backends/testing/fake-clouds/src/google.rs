@@ -27,18 +27,14 @@ mod store;
 #[cfg(test)]
 mod tests;
 
-use crate::account::{DeniedRequest, FakeAccount, VendorContext};
+use crate::account::{FakeAccount, VendorContext};
 use crate::clock::ScaledCalendar;
 use crate::cloud::{ServedApi, VendorModel};
-use crate::faults::VendorFaults;
 use crate::machines::SimulatedMachine;
-use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
+use crate::wire::{VendorRequest, VendorResponse};
 use crate::{FakeCloudObject, FakeCloudSettings};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::{Span, Time};
-use quorate_world::cloud::ProviderProfile;
-use refusal::GoogleRefusal;
-use std::collections::BTreeMap;
 use store::GoogleStore;
 
 pub(crate) const API: ServedApi = ServedApi {
@@ -81,73 +77,39 @@ impl FakeGoogle {
     }
 }
 
-/// The vendor's message for a refused request.
-fn refusal(denied: DeniedRequest) -> GoogleRefusal {
-    match denied {
-        DeniedRequest::MissingToken | DeniedRequest::WrongToken => GoogleRefusal::of(
-            401,
-            "authError",
-            "Request had invalid authentication credentials.",
-        ),
-        DeniedRequest::RateLimited(_) => GoogleRefusal::of(
-            403,
-            "rateLimitExceeded",
-            "Quota exceeded for quota metric 'Queries' and limit 'Queries per minute'.",
-        ),
-        DeniedRequest::Failed(status, reason) => GoogleRefusal::failure(status, reason.as_deref()),
-    }
-}
-
 impl VendorModel for FakeGoogle {
-    fn profile(&self) -> &'static ProviderProfile {
-        self.account.profile
+    fn account(&self) -> &FakeAccount {
+        &self.account
     }
 
     fn holds(&self, now: Time, request: &VendorRequest) -> Span {
         self.waits_for(now, request)
     }
 
-    /// No header tells a client the limit.
-    fn answer(
-        &mut self,
-        now: Time,
-        request: &VendorRequest,
-        faults: &mut VendorFaults,
-        interference: &RequestFaults,
-    ) -> VendorResponse {
+    fn advance(&mut self, now: Time) {
         self.pass(now);
-        if request.path == "/token" {
-            return self.give_token(request);
-        }
-        let admitted = self
-            .account
-            .admit(now, request, request.bearer(), interference);
-        let mut context = VendorContext {
-            now,
-            request,
-            faults,
-        };
-        let outcome = admitted.map_err(refusal);
-        let outcome = outcome.and_then(|()| self.route(&mut context));
-        outcome.unwrap_or_else(GoogleRefusal::answer)
     }
 
-    fn things(&mut self, now: Time) -> Vec<FakeCloudObject> {
-        self.pass(now);
+    /// No header tells a client the limit.
+    fn respond(&mut self, context: &mut VendorContext<'_>) -> VendorResponse {
+        if context.request.path == "/token" {
+            return self.give_token(context.request);
+        }
+        let admitted = self.account.admit(context, context.request.bearer());
+        let outcome = admitted.map_err(refusal::denied);
+        let outcome = outcome.and_then(|()| self.route(context));
+        outcome.unwrap_or_else(refusal::response)
+    }
+
+    fn things(&self) -> Vec<FakeCloudObject> {
         self.store.things()
     }
 
-    fn machines(&mut self, now: Time) -> Vec<SimulatedMachine> {
-        self.pass(now);
+    fn machines(&self) -> Vec<SimulatedMachine> {
         self.store.machines()
     }
 
-    fn company_objects(&mut self, now: Time) -> serde_json::Value {
-        self.pass(now);
+    fn company_objects(&self) -> serde_json::Value {
         company::objects(&self.store)
-    }
-
-    fn made(&self) -> &BTreeMap<(String, String), u64> {
-        self.account.made()
     }
 }

@@ -18,6 +18,7 @@ mod keys;
 mod labels;
 mod listing;
 mod networks;
+mod objects;
 mod offers;
 mod primary_ips;
 mod reference;
@@ -29,18 +30,14 @@ mod store;
 mod tests;
 mod volumes;
 
-use crate::account::{DeniedRequest, FakeAccount, VendorContext};
+use crate::account::{FakeAccount, VendorContext};
 use crate::clock::ScaledCalendar;
 use crate::cloud::{ServedApi, VendorModel};
-use crate::faults::VendorFaults;
 use crate::machines::SimulatedMachine;
-use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
+use crate::wire::{VendorRefusal, VendorResponse};
 use crate::{FakeCloudObject, FakeCloudSettings};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::Time;
-use quorate_world::cloud::ProviderProfile;
-use refusal::HetznerRefusal;
-use std::collections::BTreeMap;
 use store::HetznerStore;
 
 pub(crate) const API: ServedApi = ServedApi {
@@ -64,63 +61,32 @@ impl FakeHetzner {
     }
 }
 
-/// The vendor's message for a refused request.
-fn refusal(denied: DeniedRequest) -> HetznerRefusal {
-    let strange = |why| HetznerRefusal::new(401, "unauthorized", why);
-    match denied {
-        DeniedRequest::MissingToken => strange("token is required"),
-        DeniedRequest::WrongToken => strange("the token you have provided is invalid"),
-        DeniedRequest::RateLimited(limit) => {
-            let hour = 3_600_000_000_000 / limit.interval.0.max(1);
-            let message = format!("limit of {hour} requests per hour reached");
-            HetznerRefusal::new(429, "rate_limit_exceeded", message)
-        }
-        DeniedRequest::Failed(status, code) => HetznerRefusal::failure(status, code.as_deref()),
-    }
-}
-
 impl VendorModel for FakeHetzner {
-    fn profile(&self) -> &'static ProviderProfile {
-        self.account.profile
+    fn account(&self) -> &FakeAccount {
+        &self.account
     }
 
-    fn answer(
-        &mut self,
-        now: Time,
-        request: &VendorRequest,
-        faults: &mut VendorFaults,
-        interference: &RequestFaults,
-    ) -> VendorResponse {
+    fn advance(&mut self, now: Time) {
         self.pass(now);
-        let admitted = if route::known(&request.path) {
-            let admitted = self
-                .account
-                .admit(now, request, request.bearer(), interference);
-            admitted.map_err(refusal)
+    }
+
+    fn respond(&mut self, context: &mut VendorContext<'_>) -> VendorResponse {
+        let admitted = if route::known(&context.request.path) {
+            let admitted = self.account.admit(context, context.request.bearer());
+            admitted.map_err(refusal::denied)
         } else {
-            Err(HetznerRefusal::new(404, "not_found", "404 page not found"))
+            Err(VendorRefusal::coded(404, "not_found", "404 page not found"))
         };
-        let mut context = VendorContext {
-            now,
-            request,
-            faults,
-        };
-        let outcome = admitted.and_then(|()| self.route(&mut context));
-        let answer = outcome.unwrap_or_else(HetznerRefusal::answer);
-        self.account.with_rate_limit(now, interference, answer)
+        let outcome = admitted.and_then(|()| self.route(context));
+        let response = outcome.unwrap_or_else(refusal::response);
+        self.account.with_rate_limit(context, response)
     }
 
-    fn things(&mut self, now: Time) -> Vec<FakeCloudObject> {
-        self.pass(now);
+    fn things(&self) -> Vec<FakeCloudObject> {
         self.store.things()
     }
 
-    fn machines(&mut self, now: Time) -> Vec<SimulatedMachine> {
-        self.pass(now);
+    fn machines(&self) -> Vec<SimulatedMachine> {
         self.store.machines()
-    }
-
-    fn made(&self) -> &BTreeMap<(String, String), u64> {
-        self.account.made()
     }
 }

@@ -5,68 +5,38 @@
 use crate::account::{DeniedRequest, FakeAccount, MachineShortage, VendorContext};
 use crate::clock::ScaledCalendar;
 use crate::cloud::VendorModel;
-use crate::faults::{VendorFaultTarget, VendorFaults};
-use crate::fields::{RequestFieldError, RequestFields};
+use crate::faults::VendorFaultTarget;
+use crate::fields::{FieldErrors, RequestFields};
 use crate::machines::SimulatedMachine;
-use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
+use crate::wire::{VendorRefusal, VendorRequest, VendorResponse, VendorResult};
 use crate::{FakeCloudObject, FakeCloudSettings};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::{Span, Time};
-use quorate_world::cloud::ProviderProfile;
 use serde_json::Value;
-use std::collections::BTreeMap;
 
-/// A refused request. [`JsonVendor::error_body`] converts it to the vendor's format.
-#[derive(Debug)]
-pub(crate) struct JsonRefusal {
-    pub(crate) status: u16,
-    /// The vendor's error code, if it is not the usual one for the status.
-    pub(crate) code: Option<String>,
-    pub(crate) message: String,
-}
+pub(crate) type JsonFields = RequestFields<JsonFieldErrors>;
 
-pub(crate) type JsonResult<T> = Result<T, JsonRefusal>;
+pub(crate) enum JsonFieldErrors {}
 
-pub(crate) type JsonFields = RequestFields<JsonRefusal>;
-
-impl JsonRefusal {
-    pub(crate) fn new(status: u16, message: impl Into<String>) -> Self {
-        Self {
-            status,
-            code: None,
-            message: message.into(),
-        }
+impl FieldErrors for JsonFieldErrors {
+    fn malformed() -> VendorRefusal {
+        VendorRefusal::new(400, "The request body is not a JSON object.")
     }
 
-    pub(crate) fn with_code(self, code: &str) -> Self {
-        let code = Some(code.to_owned());
-        Self { code, ..self }
-    }
-
-    fn denied(denied: DeniedRequest, login_status: u16) -> Self {
-        match denied {
-            DeniedRequest::MissingToken | DeniedRequest::WrongToken => {
-                Self::new(login_status, "The credentials are not valid.")
-            }
-            DeniedRequest::RateLimited(_) => Self::new(429, "Too many requests."),
-            DeniedRequest::Failed(status, code) => {
-                let refusal = Self::new(status, "The request failed.");
-                match code {
-                    Some(code) => refusal.with_code(&code),
-                    None => refusal,
-                }
-            }
-        }
+    fn invalid(field: &str, why: &str) -> VendorRefusal {
+        VendorRefusal::new(400, format!("{field} {why}"))
     }
 }
 
-impl RequestFieldError for JsonRefusal {
-    fn malformed() -> Self {
-        Self::new(400, "The request body is not a JSON object.")
-    }
-
-    fn invalid(field: &str, why: &str) -> Self {
-        Self::new(400, format!("{field} {why}"))
+fn denied(cause: DeniedRequest, login_status: u16) -> VendorRefusal {
+    match cause {
+        DeniedRequest::MissingToken | DeniedRequest::WrongToken => {
+            VendorRefusal::new(login_status, "The credentials are not valid.")
+        }
+        DeniedRequest::RateLimited(_) => VendorRefusal::new(429, "Too many requests."),
+        DeniedRequest::Failed(status, code) => {
+            VendorRefusal::new(status, "The request failed.").with_code(code)
+        }
     }
 }
 
@@ -98,13 +68,10 @@ impl JsonObject {
     /// Describes the object for tests, given the names of its fields for the state and the labels.
     pub(crate) fn thing(&self, state: &str, labels: &str) -> FakeCloudObject {
         FakeCloudObject {
-            kind: self.kind.to_owned(),
-            id: self.number,
-            name: self.name.clone(),
             labels: serde_json::from_value(self.body[labels].clone()).unwrap_or_default(),
             state: self.text(state).to_owned(),
-            private: Vec::new(),
             user_data: self.hidden["user_data"].as_str().map(str::to_owned),
+            ..FakeCloudObject::named(self.kind, self.number, &self.name)
         }
     }
 }
@@ -132,10 +99,9 @@ impl JsonStore {
         mut body: Value,
     ) -> &mut JsonObject {
         self.count += 1;
-        self.account.count(kind, name);
         let id = Self::uuid(self.count);
         body["id"] = id.as_str().into();
-        let lag = self.account.lag(context, kind, name, "listed");
+        let listed = self.account.register(context, kind, name);
         self.objects.push(JsonObject {
             kind,
             number: self.count,
@@ -143,7 +109,7 @@ impl JsonStore {
             name: name.to_owned(),
             body,
             hidden: Value::Null,
-            listed: context.now + lag,
+            listed,
             pending: None,
         });
         self.objects.last_mut().expect("it was just added")
@@ -162,22 +128,22 @@ impl JsonStore {
         self.all(kind).filter(move |it| it.listed <= now)
     }
 
-    fn position(&self, kind: &str, id: &str) -> JsonResult<usize> {
+    fn position(&self, kind: &str, id: &str) -> VendorResult<usize> {
         let mut all = self.objects.iter();
         let found = all.position(|it| it.kind == kind && it.id == id);
-        found.ok_or_else(|| JsonRefusal::new(404, format!("The {kind} {id} was not found.")))
+        found.ok_or_else(|| VendorRefusal::new(404, format!("The {kind} {id} was not found.")))
     }
 
-    pub(crate) fn get(&self, kind: &str, id: &str) -> JsonResult<&JsonObject> {
+    pub(crate) fn get(&self, kind: &str, id: &str) -> VendorResult<&JsonObject> {
         Ok(&self.objects[self.position(kind, id)?])
     }
 
-    pub(crate) fn get_mut(&mut self, kind: &str, id: &str) -> JsonResult<&mut JsonObject> {
+    pub(crate) fn get_mut(&mut self, kind: &str, id: &str) -> VendorResult<&mut JsonObject> {
         let position = self.position(kind, id)?;
         Ok(&mut self.objects[position])
     }
 
-    pub(crate) fn remove(&mut self, kind: &str, id: &str) -> JsonResult<JsonObject> {
+    pub(crate) fn remove(&mut self, kind: &str, id: &str) -> VendorResult<JsonObject> {
         let position = self.position(kind, id)?;
         Ok(self.objects.remove(position))
     }
@@ -241,9 +207,9 @@ pub(crate) trait JsonVendor: Send {
         &mut self,
         store: &mut JsonStore,
         context: &mut VendorContext<'_>,
-    ) -> JsonResult<VendorResponse>;
+    ) -> VendorResult<VendorResponse>;
 
-    fn error_body(&self, refusal: &JsonRefusal) -> Value;
+    fn error_body(&self, refusal: &VendorRefusal) -> Value;
 
     /// Describes an object for tests; `None` leaves it out.
     fn thing(&self, object: &JsonObject) -> Option<FakeCloudObject>;
@@ -280,68 +246,45 @@ pub(crate) fn json_model(
     Box::new(JsonCloud { vendor, store })
 }
 
-impl JsonCloud {
-    fn advance(&mut self, now: Time) {
-        for object in self.store.advance(now) {
-            self.vendor.deleted(&mut self.store, &object);
-        }
-    }
-}
-
 impl VendorModel for JsonCloud {
-    fn profile(&self) -> &'static ProviderProfile {
-        self.store.account.profile
+    fn account(&self) -> &FakeAccount {
+        &self.store.account
     }
 
     fn path_of(&self, request: &VendorRequest) -> Option<String> {
         self.vendor.path_of(request)
     }
 
-    fn answer(
-        &mut self,
-        now: Time,
-        request: &VendorRequest,
-        faults: &mut VendorFaults,
-        interference: &RequestFaults,
-    ) -> VendorResponse {
-        self.advance(now);
+    fn advance(&mut self, now: Time) {
+        for object in self.store.advance(now) {
+            self.vendor.deleted(&mut self.store, &object);
+        }
+    }
+
+    fn respond(&mut self, context: &mut VendorContext<'_>) -> VendorResponse {
         let account = &mut self.store.account;
-        let token = self.vendor.token(account, now, request);
-        let admitted = account.admit(now, request, token.as_deref(), interference);
-        let mut context = VendorContext {
-            now,
-            request,
-            faults,
-        };
+        let token = self.vendor.token(account, context.now, context.request);
+        let admitted = account.admit(context, token.as_deref());
         let login_status = self.vendor.login_refusal_status();
-        let outcome = admitted.map_err(|denied| JsonRefusal::denied(denied, login_status));
-        let outcome = outcome.and_then(|()| self.vendor.route(&mut self.store, &mut context));
+        let outcome = admitted.map_err(|cause| denied(cause, login_status));
+        let outcome = outcome.and_then(|()| self.vendor.route(&mut self.store, context));
         outcome.unwrap_or_else(|refusal| {
             let body = self.vendor.error_body(&refusal);
             let mut response = VendorResponse::new(refusal.status, body);
             if refusal.status == 429 {
-                let calendar = self.store.account.calendar;
-                let until = now + interference.throttled.unwrap_or(Span::ZERO);
-                let seconds = calendar.unix_seconds(until) - calendar.unix_seconds(now);
-                let header = ("retry-after", seconds.max(1).to_string());
-                response.headers.push(header);
+                let account = &self.store.account;
+                account.add_retry_after(context, Span::ZERO, &mut response);
             }
             response
         })
     }
 
-    fn things(&mut self, now: Time) -> Vec<FakeCloudObject> {
-        self.advance(now);
+    fn things(&self) -> Vec<FakeCloudObject> {
         let objects = self.store.objects.iter();
         objects.filter_map(|it| self.vendor.thing(it)).collect()
     }
 
-    fn machines(&mut self, now: Time) -> Vec<SimulatedMachine> {
-        self.advance(now);
+    fn machines(&self) -> Vec<SimulatedMachine> {
         self.vendor.machines(&self.store)
-    }
-
-    fn made(&self) -> &BTreeMap<(String, String), u64> {
-        self.store.account.made()
     }
 }

@@ -14,11 +14,9 @@ mod signature;
 use crate::FakeCloudObject;
 use crate::account::{FakeAccount, VendorContext};
 use crate::cloud::ServedApi;
-use crate::json_cloud::{
-    JsonFields, JsonObject, JsonRefusal, JsonResult, JsonStore, JsonVendor, json_model,
-};
+use crate::json_cloud::{JsonFields, JsonObject, JsonStore, JsonVendor, json_model};
 use crate::machines::SimulatedMachine;
-use crate::wire::{VendorRequest, VendorResponse};
+use crate::wire::{VendorRefusal, VendorRequest, VendorResponse, VendorResult};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::Time;
 use serde_json::{Value, json};
@@ -78,8 +76,8 @@ fn items(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
-fn no_operation() -> JsonRefusal {
-    JsonRefusal::new(404, "There is no such operation.").with_code("NotFound")
+fn no_operation() -> VendorRefusal {
+    VendorRefusal::coded(404, "NotFound", "There is no such operation.")
 }
 
 impl OciCall<'_, '_> {
@@ -111,7 +109,7 @@ impl OciCall<'_, '_> {
         id.split('.').nth(3) == Some(self.region)
     }
 
-    fn get(&mut self, kind: &str, id: &str) -> JsonResult<&mut JsonObject> {
+    fn get(&mut self, kind: &str, id: &str) -> VendorResult<&mut JsonObject> {
         let id = if self.is_here(id) { id } else { "" };
         self.store.get_mut(kind, id)
     }
@@ -124,9 +122,9 @@ impl OciCall<'_, '_> {
         given.collect()
     }
 
-    fn required(&self, name: &str) -> JsonResult<&str> {
+    fn required(&self, name: &str) -> VendorResult<&str> {
         let missing =
-            || JsonRefusal::new(400, format!("{name} is missing")).with_code("MissingParameter");
+            || VendorRefusal::coded(400, "MissingParameter", format!("{name} is missing"));
         self.context.request.parameter(name).ok_or_else(missing)
     }
 
@@ -158,13 +156,12 @@ impl OciCall<'_, '_> {
 }
 
 impl FakeOci {
-    fn create(&mut self, call: &mut OciCall<'_, '_>, kind: &'static str) -> JsonResult<Value> {
+    fn create(&mut self, call: &mut OciCall<'_, '_>, kind: &'static str) -> VendorResult<Value> {
         let token = call.context.request.headers.get("opc-retry-token").cloned();
         if let Some(id) = token.as_ref().and_then(|token| self.tokens.get(token)) {
-            let gone = JsonRefusal::new(409, "The token's object was deleted.");
-            let object = call
-                .get(kind, id)
-                .map_err(|_| gone.with_code("InvalidatedRetryToken"))?;
+            let message = "The token's object was deleted.";
+            let gone = VendorRefusal::coded(409, "InvalidatedRetryToken", message);
+            let object = call.get(kind, id).map_err(|_| gone)?;
             return Ok(object.body.clone());
         }
         let tags = call.body["freeformTags"]
@@ -193,7 +190,7 @@ impl FakeOci {
         call: &mut OciCall<'_, '_>,
         kind: &'static str,
         rest: &[&str],
-    ) -> JsonResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let request = call.context.request;
         let body = match (request.method.as_str(), kind, rest) {
             ("GET", _, []) => {
@@ -261,7 +258,7 @@ impl JsonVendor for FakeOci {
         &mut self,
         store: &mut JsonStore,
         context: &mut VendorContext<'_>,
-    ) -> JsonResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let request = context.request;
         if request.path == catalog::PRICES {
             return Ok(VendorResponse::new(200, catalog::prices()));
@@ -287,7 +284,7 @@ impl JsonVendor for FakeOci {
         }
     }
 
-    fn error_body(&self, refusal: &JsonRefusal) -> Value {
+    fn error_body(&self, refusal: &VendorRefusal) -> Value {
         let usual = match refusal.status {
             400 => "InvalidParameter",
             401 => "NotAuthenticated",

@@ -26,14 +26,12 @@ mod versions;
 use crate::account::{DeniedRequest, FakeAccount, VendorContext};
 use crate::clock::ScaledCalendar;
 use crate::cloud::{ServedApi, VendorModel};
-use crate::faults::VendorFaults;
 use crate::machines::SimulatedMachine;
-use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use crate::{FakeCloudObject, FakeCloudSettings};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::{Span, Time};
-use quorate_world::cloud::ProviderProfile;
-use refusal::{OpenStackRefusal, OpenStackResult, OpenStackService};
+use refusal::OpenStackService;
 use std::collections::BTreeMap;
 use store::OpenStackStore;
 
@@ -79,7 +77,7 @@ impl FakeOpenStack {
         &mut self,
         context: &mut VendorContext<'_>,
         service: OpenStackService,
-    ) -> OpenStackResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let request = context.request;
         // The service and the version stand first.
         let parts: Vec<&str> = request.path.split('/').skip(3).collect();
@@ -91,83 +89,47 @@ impl FakeOpenStack {
             OpenStackService::Image => self.on_images(request, method, &parts),
         }
     }
-
-    /// How long a client has to wait for one more request, in its own seconds.
-    fn retry_after(&self, now: Time, interference: &RequestFaults) -> u64 {
-        let until = now + interference.throttled.unwrap_or(LIMIT.1);
-        let calendar = self.account.calendar;
-        let wait = calendar.unix_seconds(until) - calendar.unix_seconds(now);
-        wait.max(1)
-    }
-}
-
-fn refusal(denied: DeniedRequest) -> OpenStackRefusal {
-    match denied {
-        DeniedRequest::MissingToken | DeniedRequest::WrongToken => OpenStackRefusal::unauthorized(),
-        DeniedRequest::RateLimited(_) => {
-            OpenStackRefusal::of(429, "This request was rate-limited.")
-        }
-        DeniedRequest::Failed(status, code) => {
-            let refusal = OpenStackRefusal::of(status, "The service cannot answer now.");
-            refusal.with_kind(code)
-        }
-    }
 }
 
 impl VendorModel for FakeOpenStack {
-    fn profile(&self) -> &'static ProviderProfile {
-        self.account.profile
+    fn account(&self) -> &FakeAccount {
+        &self.account
     }
 
-    fn answer(
-        &mut self,
-        now: Time,
-        request: &VendorRequest,
-        faults: &mut VendorFaults,
-        interference: &RequestFaults,
-    ) -> VendorResponse {
+    fn advance(&mut self, now: Time) {
         self.pass(now);
+    }
+
+    fn respond(&mut self, context: &mut VendorContext<'_>) -> VendorResponse {
+        let request = context.request;
         let Some(service) = OpenStackService::of(&request.path) else {
-            return OpenStackRefusal::of(404, "Not Found").answer(OpenStackService::Identity);
+            let unknown = VendorRefusal::new(404, "Not Found");
+            return refusal::response(unknown, OpenStackService::Identity);
         };
         if let Some(document) = versions::document(request, service) {
-            return match interference.failed.clone() {
-                None => VendorResponse::new(200, document),
-                Some((status, code)) => {
-                    refusal(DeniedRequest::Failed(status, code)).answer(service)
-                }
+            let Some((status, code)) = context.interference.failed.clone() else {
+                return VendorResponse::new(200, document);
             };
+            let failure = refusal::denied(DeniedRequest::Failed(status, code));
+            return refusal::response(failure, service);
         }
         let password = self.password(request);
-        let admitted = self
-            .account
-            .admit(now, request, password.as_deref(), interference);
-        let mut context = VendorContext {
-            now,
-            request,
-            faults,
-        };
-        let outcome = admitted.map_err(refusal);
-        let outcome = outcome.and_then(|()| self.route(&mut context, service));
-        let mut answer = outcome.unwrap_or_else(|refusal| refusal.answer(service));
-        if answer.status == 429 {
-            let wait = self.retry_after(now, interference);
-            answer.headers.push(("retry-after", wait.to_string()));
+        let admitted = self.account.admit(context, password.as_deref());
+        let outcome = admitted.map_err(refusal::denied);
+        let outcome = outcome.and_then(|()| self.route(context, service));
+        let mut response = outcome.unwrap_or_else(|refused| refusal::response(refused, service));
+        if response.status == 429 {
+            self.account
+                .add_retry_after(context, LIMIT.1, &mut response);
         }
-        answer
+        response
     }
 
-    fn things(&mut self, now: Time) -> Vec<FakeCloudObject> {
-        self.pass(now);
+    fn things(&self) -> Vec<FakeCloudObject> {
         self.store.things()
     }
 
-    fn machines(&mut self, now: Time) -> Vec<SimulatedMachine> {
-        self.pass(now);
+    fn machines(&self) -> Vec<SimulatedMachine> {
         self.store.machines()
-    }
-
-    fn made(&self) -> &BTreeMap<(String, String), u64> {
-        self.account.made()
     }
 }

@@ -161,27 +161,27 @@ impl FakeCloud {
     #[must_use]
     pub fn things(&self) -> Vec<FakeCloudObject> {
         let now = self.shared.clock.now();
-        self.shared.world().vendor.things(now)
+        self.shared.world().vendor.at(now).things()
     }
 
     /// The servers for which a host runs machines.
     #[must_use]
     pub fn machines(&self) -> Vec<SimulatedMachine> {
         let now = self.shared.clock.now();
-        self.shared.world().vendor.machines(now)
+        self.shared.world().vendor.at(now).machines()
     }
 
     /// The complete state of the company's network and its machine, which Quorate must never change.
     #[must_use]
     pub fn company_objects(&self) -> Value {
         let now = self.shared.clock.now();
-        self.shared.world().vendor.company_objects(now)
+        self.shared.world().vendor.at(now).company_objects()
     }
 
     /// How often each object was created, by kind and name.
     #[must_use]
     pub fn made(&self) -> BTreeMap<(String, String), u64> {
-        self.shared.world().vendor.made().clone()
+        self.shared.world().vendor.account().made().clone()
     }
 
     /// All requests so far, in order.

@@ -9,11 +9,9 @@ mod offers;
 use crate::FakeCloudObject;
 use crate::account::{FakeAccount, VendorContext};
 use crate::cloud::ServedApi;
-use crate::json_cloud::{
-    JsonFields, JsonObject, JsonRefusal, JsonResult, JsonStore, JsonVendor, json_model,
-};
+use crate::json_cloud::{JsonFields, JsonObject, JsonStore, JsonVendor, json_model};
 use crate::machines::SimulatedMachine;
-use crate::wire::{VendorRequest, VendorResponse};
+use crate::wire::{VendorRefusal, VendorRequest, VendorResponse, VendorResult};
 use instances::{INSTANCE, KEY, SCRIPT, VOLUME};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::Time;
@@ -44,7 +42,7 @@ fn created(status: u16, id: &str) -> VendorResponse {
     response
 }
 
-fn login(fields: &JsonFields) -> JsonResult<VendorResponse> {
+fn login(fields: &JsonFields) -> VendorResult<VendorResponse> {
     fields.text("client_id")?;
     if fields.text("grant_type")? != "client_credentials" {
         return fields.wrong("grant_type", "is not supported");
@@ -57,7 +55,7 @@ fn login(fields: &JsonFields) -> JsonResult<VendorResponse> {
     Ok(VendorResponse::new(200, body))
 }
 
-fn kind_of(collection: &str) -> JsonResult<&'static str> {
+fn kind_of(collection: &str) -> VendorResult<&'static str> {
     match collection {
         "instances" => Ok(INSTANCE),
         "volumes" => Ok(VOLUME),
@@ -67,11 +65,11 @@ fn kind_of(collection: &str) -> JsonResult<&'static str> {
     }
 }
 
-fn unknown_path() -> JsonRefusal {
-    JsonRefusal::new(404, "The path does not exist.")
+fn unknown_path() -> VendorRefusal {
+    VendorRefusal::new(404, "The path does not exist.")
 }
 
-fn read(store: &JsonStore, context: &VendorContext<'_>, path: &[&str]) -> JsonResult<Value> {
+fn read(store: &JsonStore, context: &VendorContext<'_>, path: &[&str]) -> VendorResult<Value> {
     let list = |kind: &str, in_trash: bool| -> Value {
         let all = store.listed(context.now, kind);
         let all = all.filter(|it| (it.text("status") == "deleted") == in_trash);
@@ -100,14 +98,17 @@ fn read(store: &JsonStore, context: &VendorContext<'_>, path: &[&str]) -> JsonRe
 }
 
 /// Returns one page of a list. The vendor does not document the order, so it is that of the creation.
-fn page(request: &VendorRequest, all: &Value) -> JsonResult<VendorResponse> {
+fn page(request: &VendorRequest, all: &Value) -> VendorResult<VendorResponse> {
     let number = |name, default| {
         request
             .parameter(name)
             .map_or(Ok(default), str::parse::<usize>)
     };
     let (Ok(page @ 1..), Ok(size @ 1..=100)) = (number("page", 1), number("pageSize", 10)) else {
-        return Err(JsonRefusal::new(400, "The page or its size is not valid."));
+        return Err(VendorRefusal::new(
+            400,
+            "The page or its size is not valid.",
+        ));
     };
     let all = all.as_array().map_or(&[][..], Vec::as_slice);
     let shown = all.chunks(size).nth(page - 1).unwrap_or_default();
@@ -134,7 +135,7 @@ impl JsonVendor for FakeVerda {
         &mut self,
         store: &mut JsonStore,
         context: &mut VendorContext<'_>,
-    ) -> JsonResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let request = context.request;
         let path: Vec<&str> = request.path.split('/').skip(1).collect();
         let fields = || JsonFields::read(&request.body);
@@ -165,7 +166,7 @@ impl JsonVendor for FakeVerda {
         }
     }
 
-    fn error_body(&self, refusal: &JsonRefusal) -> Value {
+    fn error_body(&self, refusal: &VendorRefusal) -> Value {
         let usual = match refusal.status {
             400 => "invalid_request",
             401 => "unauthorized_request",

@@ -68,6 +68,84 @@ impl VendorResponse {
     }
 }
 
+/// A refused request. Each model converts it to its vendor's error format.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct VendorRefusal {
+    pub(crate) status: u16,
+    /// The vendor's error code. Without it, the model uses the usual code for the status.
+    pub(crate) code: Option<String>,
+    pub(crate) message: String,
+    /// Further content of the vendor's error format. Boxed, so that results stay small.
+    pub(crate) details: Option<Box<Value>>,
+}
+
+pub(crate) type VendorResult<T> = Result<T, VendorRefusal>;
+
+impl VendorRefusal {
+    pub(crate) fn new(status: u16, message: impl Into<String>) -> Self {
+        Self {
+            status,
+            code: None,
+            message: message.into(),
+            details: None,
+        }
+    }
+
+    pub(crate) fn coded(status: u16, code: &str, message: impl Into<String>) -> Self {
+        Self::new(status, message).with_code(Some(code.to_owned()))
+    }
+
+    pub(crate) fn with_code(self, code: Option<String>) -> Self {
+        Self { code, ..self }
+    }
+
+    pub(crate) fn with_details(self, details: Value) -> Self {
+        let details = Some(Box::new(details));
+        Self { details, ..self }
+    }
+}
+
+/// The part of a list that the query parameters `page` and `per_page` select.
+pub(crate) struct ListPage {
+    pub(crate) items: Vec<Value>,
+    /// The first page has the number 1.
+    pub(crate) number: usize,
+    pub(crate) size: usize,
+    /// The number of the last page.
+    pub(crate) last: usize,
+    /// The length of the whole list.
+    pub(crate) total: usize,
+}
+
+impl ListPage {
+    /// `invalid` makes the vendor's error from the name of a parameter and the reason.
+    pub(crate) fn select(
+        request: &VendorRequest,
+        (default_size, max_size): (usize, usize),
+        list: Vec<Value>,
+        invalid: fn(&str, &str) -> VendorRefusal,
+    ) -> VendorResult<Self> {
+        let read = |name: &str, default: usize, max: usize| match request.parameter(name) {
+            None => Ok(default),
+            Some(text) => match text.parse() {
+                Ok(number) if (1..=max).contains(&number) => Ok(number),
+                Ok(_) | Err(_) => Err(invalid(name, &format!("must be 1 to {max}"))),
+            },
+        };
+        let number = read("page", 1, usize::MAX)?;
+        let size = read("per_page", default_size, max_size)?;
+        let total = list.len();
+        let skipped = (number - 1).saturating_mul(size);
+        Ok(Self {
+            items: list.into_iter().skip(skipped).take(size).collect(),
+            number,
+            size,
+            last: total.div_ceil(size).max(1),
+            total,
+        })
+    }
+}
+
 /// What faults do to a request before the vendor's own rules.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct RequestFaults {

@@ -9,7 +9,6 @@ use super::tags::add_parts;
 use crate::account::{MachineShortage, VendorContext};
 use crate::faults::VendorFaultTarget;
 use ipnet::Ipv4Net;
-use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -52,10 +51,9 @@ impl FakeAws {
         self.check_stock(context, target)?;
         let tags = form.tags_of("instance");
         let name = tags.get("Name").cloned().unwrap_or_default();
-        self.account.count("instance", &name);
-        let lag = self.account.lag(context, "instance", &name, "listed");
+        let listed = self.account.register(context, "instance", &name);
         let (lasts, good) = self.account.build_time(context, target, "instance", &name);
-        let mut instance = Ec2Object::new(INSTANCE, region, context.now + lag, body);
+        let mut instance = Ec2Object::new(INSTANCE, region, listed, body);
         instance.set_state("pending");
         instance.tags = tags;
         instance.disks_gib = additional_disks(form);
@@ -201,10 +199,7 @@ impl FakeAws {
             let before = instance.body["instanceState"].clone();
             if instance.state() != "shutting-down" {
                 let name = instance.tags.get("Name").cloned().unwrap_or_default();
-                let mut rng = self.account.rng("instance", &name, "delete");
-                let slow = context.faults.slow_factor(context.now, context.target());
-                let lasts = self.account.profile.delete.draw(&mut rng);
-                let lasts = Span((lasts.0 as f64 * slow) as u64);
+                let lasts = self.account.deletion_time(context, "instance", &name);
                 instance.set_state("shutting-down");
                 instance.next = Some((context.now + lasts, "terminated"));
             }

@@ -108,7 +108,7 @@ fn a_client_token_makes_one_instance_also_after_its_end() {
     account.wait(600);
     let again = account.made("RunInstances", &wanted, "instanceState");
     assert!(again.contains("<code>48"), "{again}");
-    assert_eq!(account.cloud.things(account.now).len(), 4);
+    assert_eq!(account.cloud.at(account.now).things().len(), 4);
 }
 
 #[test]
@@ -160,7 +160,7 @@ fn what_is_in_use_cannot_be_deleted() {
     account.wait(600);
     account.made("DeleteSubnet", &subnet, "return");
     account.made("DeleteVpc", &vpc, "return");
-    assert!(account.cloud.things(account.now).is_empty());
+    assert!(account.cloud.at(account.now).things().is_empty());
 }
 
 #[test]

@@ -1,9 +1,8 @@
 //! The locations, sizes and images that the simulated Azure offers. Names are the vendor's.
 
-use super::refusal::{AzureRefusal, AzureResult};
 use super::{FakeAzure, SUBSCRIPTION};
 use crate::account::VendorContext;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
 /// Names and display names.
@@ -152,8 +151,8 @@ impl FakeAzure {
     }
 
     /// `path` is `[publisher, "artifacttypes", "vmimage", "offers", offer, "skus", sku, "versions", ..]`.
-    pub(super) fn get_images(&self, region: &str, path: &[&str]) -> AzureResult<VendorResponse> {
-        let missing = || AzureRefusal::of(404, "NotFound", "Artifact: VMImage was not found.");
+    pub(super) fn get_images(&self, region: &str, path: &[&str]) -> VendorResult<VendorResponse> {
+        let missing = || VendorRefusal::coded(404, "NotFound", "Artifact: VMImage was not found.");
         let [
             publisher,
             "artifacttypes",

@@ -1,10 +1,10 @@
 //! Resource groups. A group is deleted with everything in it, and takes nothing new meanwhile.
 
-use super::refusal::{AzureRefusal, AzureResult};
+use super::refusal;
 use super::store::{ArmEnd, GROUP};
 use super::{FakeAzure, catalog, resources};
 use crate::account::VendorContext;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
@@ -18,7 +18,7 @@ impl FakeAzure {
     }
 
     /// Everything in a group, without properties. `path` ends with `/resources`.
-    pub(super) fn list_resources(&self, path: &str) -> AzureResult<VendorResponse> {
+    pub(super) fn list_resources(&self, path: &str) -> VendorResult<VendorResponse> {
         let inside = path.trim_end_matches("resources");
         self.open_group(inside, false)?;
         let objects = self.store.objects.iter();
@@ -39,7 +39,7 @@ impl FakeAzure {
     }
 
     /// What the caller may do in a group: everything.
-    pub(super) fn list_permissions(&self, path: &str) -> AzureResult<VendorResponse> {
+    pub(super) fn list_permissions(&self, path: &str) -> VendorResult<VendorResponse> {
         self.open_group(path, false)?;
         let owner = json!({"actions": ["*"], "notActions": []});
         Ok(VendorResponse::new(200, json!({"value": [owner]})))
@@ -47,17 +47,21 @@ impl FakeAzure {
 
     /// Refuses a request for something in a group that is missing, or that is being deleted if it is to
     /// `change`. `path` is that of anything in the group.
-    pub(super) fn open_group(&self, path: &str, change: bool) -> AzureResult<()> {
+    pub(super) fn open_group(&self, path: &str, change: bool) -> VendorResult<()> {
         // `/subscriptions/s/resourcegroups/g`, and then the rest.
         let end = path.match_indices('/').nth(4);
         let name = &path[..end.map_or(path.len(), |(at, _)| at)];
         let Some(group) = self.store.objects.get(name) else {
             let message = format!("Resource group '{name}' could not be found.");
-            return Err(AzureRefusal::of(404, "ResourceGroupNotFound", message));
+            return Err(VendorRefusal::coded(404, "ResourceGroupNotFound", message));
         };
         if change && group.body["properties"]["provisioningState"] == "Deleting" {
             let message = "The resource group is in deprovisioning state.";
-            return Err(AzureRefusal::of(409, "ResourceGroupBeingDeleted", message));
+            return Err(VendorRefusal::coded(
+                409,
+                "ResourceGroupBeingDeleted",
+                message,
+            ));
         }
         Ok(())
     }
@@ -66,7 +70,7 @@ impl FakeAzure {
         &mut self,
         context: &mut VendorContext<'_>,
         path: &str,
-    ) -> AzureResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let method = context.request.method.as_str();
         if method == "PUT" {
             return self.put_group(context, path);
@@ -96,7 +100,7 @@ impl FakeAzure {
                     body: None,
                 })
             }
-            _ => Err(AzureRefusal::missing(path)),
+            _ => Err(refusal::missing(path)),
         }
     }
 
@@ -105,10 +109,10 @@ impl FakeAzure {
         &mut self,
         context: &VendorContext<'_>,
         path: &str,
-    ) -> AzureResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let body = resources::read(context.request)?;
         let location = catalog::location(&body["location"]);
-        let location = location.ok_or_else(|| AzureRefusal::invalid("location"))?;
+        let location = location.ok_or_else(|| refusal::invalid("location"))?;
         self.enforce_policies(GROUP.name, resources::last_part(path), &body)?;
         if self.store.objects.contains_key(path) {
             self.open_group(path, true)?;
@@ -116,7 +120,7 @@ impl FakeAzure {
         if let Some(group) = self.store.objects.get_mut(path) {
             if group.body["location"] != location {
                 let message = "The resource group already exists in another location.";
-                return Err(AzureRefusal::of(
+                return Err(VendorRefusal::coded(
                     409,
                     "InvalidResourceGroupLocation",
                     message,

@@ -1,13 +1,14 @@
 //! Interfaces and public addresses that are created by themselves, and outlive the machine that has them.
 
 use super::FakeAzure;
-use super::refusal::{AzureRefusal, AzureResult};
+use super::refusal;
 use super::store::key;
+use crate::wire::VendorResult;
 use serde_json::{Value, json};
 
 impl FakeAzure {
     /// Gives an interface an address in its subnet. What it has already, it keeps.
-    pub(super) fn complete_interface(&self, body: &mut Value) -> AzureResult<()> {
+    pub(super) fn complete_interface(&self, body: &mut Value) -> VendorResult<()> {
         self.check_reference(&body["properties"]["networkSecurityGroup"])?;
         let id = body["id"].clone();
         let old = self.store.find(&id).map(|it| &it.body["properties"]);
@@ -15,7 +16,7 @@ impl FakeAzure {
             body["properties"]["virtualMachine"] = machine.clone();
         }
         let configuration = body.pointer_mut("/properties/ipConfigurations/0");
-        let missing = || AzureRefusal::invalid("ipConfigurations");
+        let missing = || refusal::invalid("ipConfigurations");
         let configuration = configuration.ok_or_else(missing)?;
         let name = configuration["name"].as_str().unwrap_or_default();
         let own = format!(

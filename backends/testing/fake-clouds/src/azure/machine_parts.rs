@@ -1,14 +1,14 @@
 //! The interface, the public address and the disks that are created with a machine.
 
 use super::FakeAzure;
-use super::refusal::AzureResult;
 use super::store::{ADDRESS, ArmKind, DISK, INTERFACE, key};
+use crate::wire::VendorResult;
 use serde_json::{Value, json};
 
 impl FakeAzure {
     /// Creates the parts of a machine as its body describes them, and returns the keys of those that are
     /// deleted with it: a new interface first. The disks get the machine's tags, and the body gets their IDs.
-    pub(super) fn add_parts(&mut self, machine: &mut Value) -> AzureResult<Vec<String>> {
+    pub(super) fn add_parts(&mut self, machine: &mut Value) -> VendorResult<Vec<String>> {
         let existing = &machine["properties"]["networkProfile"]["networkInterfaces"][0];
         let mut parts = if existing.is_null() {
             self.add_interface(machine)?
@@ -49,7 +49,7 @@ impl FakeAzure {
     }
 
     /// Creates the interface that a machine describes, with a public address if it wants one.
-    fn add_interface(&mut self, machine: &Value) -> AzureResult<Vec<String>> {
+    fn add_interface(&mut self, machine: &Value) -> VendorResult<Vec<String>> {
         let profile = &machine["properties"]["networkProfile"];
         let wanted = &profile["networkInterfaceConfigurations"][0];
         let configuration = &wanted["properties"]["ipConfigurations"][0];
@@ -103,7 +103,7 @@ impl FakeAzure {
 
     /// Some refusals come after the interface and the address were made, and leave them (seen by users:
     /// taskcluster, Terra).
-    pub(super) fn leave_parts(&mut self, machine: &Value) -> AzureResult<()> {
+    pub(super) fn leave_parts(&mut self, machine: &Value) -> VendorResult<()> {
         if !machine["properties"]["networkProfile"]["networkInterfaces"][0].is_null() {
             return Ok(());
         }

@@ -1,11 +1,11 @@
 //! Virtual machines: possible refusals, the creation with all parts, and the deletion.
 
-use super::refusal::{AzureRefusal, AzureResult};
+use super::refusal;
 use super::store::{ArmEnd, FakeArmObject, MACHINE};
 use super::{FakeAzure, catalog};
 use crate::account::{MachineShortage, VendorContext};
 use crate::faults::VendorFaultTarget;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use quorate_manifest::time::Span;
@@ -24,14 +24,14 @@ const POLLING: Span = Span::from_secs(10);
 const RESERVED_USERS: [&str; 4] = ["admin", "administrator", "root", "test"];
 
 /// The user data in a request, decoded.
-fn custom_data(profile: &Value) -> AzureResult<Option<String>> {
+fn custom_data(profile: &Value) -> VendorResult<Option<String>> {
     let Some(data) = profile["customData"].as_str() else {
         return Ok(None);
     };
     let data = STANDARD.decode(data).ok();
     let data = data.filter(|data| data.len() <= CUSTOM_DATA_BYTES);
     let data = data.and_then(|data| String::from_utf8(data).ok());
-    let data = data.ok_or_else(|| AzureRefusal::invalid("osProfile.customData"))?;
+    let data = data.ok_or_else(|| refusal::invalid("osProfile.customData"))?;
     Ok(Some(data))
 }
 
@@ -51,7 +51,7 @@ impl FakeAzure {
         &mut self,
         context: &mut VendorContext<'_>,
         mut body: Value,
-    ) -> AzureResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let user_data = self.check_machine(&body)?;
         let size = catalog::size(&body["properties"]["hardwareProfile"]["vmSize"]);
         let region = catalog::location(&body["location"]);
@@ -59,7 +59,7 @@ impl FakeAzure {
         let target = VendorFaultTarget {
             region: region.unwrap_or_default(),
             zone: &zone,
-            machine_type: size.ok_or_else(|| AzureRefusal::invalid("vmSize"))?,
+            machine_type: size.ok_or_else(|| refusal::invalid("vmSize"))?,
             ..context.target()
         };
         self.check_availability(context, target, &body)?;
@@ -91,21 +91,21 @@ impl FakeAzure {
     }
 
     /// Refuses an invalid body; returns the user data of a valid one.
-    fn check_machine(&self, body: &Value) -> AzureResult<Option<String>> {
+    fn check_machine(&self, body: &Value) -> VendorResult<Option<String>> {
         let properties = &body["properties"];
         if !catalog::has_image(&properties["storageProfile"]["imageReference"]) {
             let message = "The platform image is not available.";
-            return Err(AzureRefusal::of(404, "PlatformImageNotFound", message));
+            return Err(VendorRefusal::coded(404, "PlatformImageNotFound", message));
         }
         let profile = &properties["osProfile"];
         let user = profile["adminUsername"].as_str().unwrap_or_default();
         if user.is_empty() || RESERVED_USERS.contains(&user) {
-            return Err(AzureRefusal::invalid("osProfile.adminUsername"));
+            return Err(refusal::invalid("osProfile.adminUsername"));
         }
         let linux = &profile["linuxConfiguration"];
         let keyless = linux["ssh"]["publicKeys"][0]["keyData"].is_null();
         if linux["disablePasswordAuthentication"] != true || keyless {
-            return Err(AzureRefusal::invalid("linuxConfiguration.ssh.publicKeys"));
+            return Err(refusal::invalid("linuxConfiguration.ssh.publicKeys"));
         }
         let storage = &properties["storageProfile"];
         let disks = storage["dataDisks"].as_array().into_iter().flatten();
@@ -117,21 +117,21 @@ impl FakeAzure {
     }
 
     /// A machine names a free interface, or describes a new one.
-    fn check_connection(&self, profile: &Value) -> AzureResult<()> {
+    fn check_connection(&self, profile: &Value) -> VendorResult<()> {
         let existing = &profile["networkInterfaces"][0]["id"];
         if !existing.is_null() {
             let interface = self.store.find(existing);
-            let interface = interface.ok_or_else(|| AzureRefusal::reference(existing))?;
+            let interface = interface.ok_or_else(|| refusal::reference(existing))?;
             let message = "The network interface is used by another machine.";
             return if interface.body["properties"]["virtualMachine"].is_null() {
                 Ok(())
             } else {
-                Err(AzureRefusal::of(400, "NicInUse", message))
+                Err(VendorRefusal::coded(400, "NicInUse", message))
             };
         }
         let interface = &profile["networkInterfaceConfigurations"][0]["properties"];
         if profile["networkApiVersion"].is_null() || interface.is_null() {
-            return Err(AzureRefusal::invalid("networkProfile"));
+            return Err(refusal::invalid("networkProfile"));
         }
         self.check_reference(&interface["networkSecurityGroup"])?;
         let configuration = &interface["ipConfigurations"][0]["properties"];
@@ -143,7 +143,7 @@ impl FakeAzure {
         &mut self,
         path: &str,
         body: &Value,
-    ) -> AzureResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let data = custom_data(&body["properties"]["osProfile"])?;
         let size = |body: &Value| catalog::size(&body["properties"]["hardwareProfile"]["vmSize"]);
         let machine = self.store.objects.get_mut(path).expect("it was found");
@@ -154,7 +154,11 @@ impl FakeAzure {
         };
         if let Some(field) = changed {
             let message = format!("Changing property '{field}' is not allowed.");
-            return Err(AzureRefusal::of(409, "PropertyChangeNotAllowed", message));
+            return Err(VendorRefusal::coded(
+                409,
+                "PropertyChangeNotAllowed",
+                message,
+            ));
         }
         machine.body["tags"] = body["tags"].clone();
         Ok(VendorResponse::new(200, machine.body.clone()))
@@ -199,10 +203,10 @@ impl FakeAzure {
         context: &mut VendorContext<'_>,
         target: VendorFaultTarget<'_>,
         body: &Value,
-    ) -> AzureResult<()> {
+    ) -> VendorResult<()> {
         if !catalog::is_open(target.machine_type, target.region, target.zone) {
             let message = "The requested size is not available in this zone for this subscription.";
-            return Err(AzureRefusal::of(409, "SkuNotAvailable", message));
+            return Err(VendorRefusal::coded(409, "SkuNotAvailable", message));
         }
         let have = self.store.all(&MACHINE).count() as u32;
         let cores = catalog::cores(&body["properties"]["hardwareProfile"]["vmSize"]);
@@ -216,13 +220,13 @@ impl FakeAzure {
             Some(MachineShortage::Quota) => {
                 let message = "Operation could not be completed as it results in exceeding approved \
                     Total Regional Cores quota.";
-                Err(AzureRefusal::of(409, "OperationNotAllowed", message))
+                Err(VendorRefusal::coded(409, "OperationNotAllowed", message))
             }
             Some(MachineShortage::SoldOut(code)) => {
                 self.leave_parts(body)?;
                 let code = code.as_deref().unwrap_or("SkuNotAvailable");
                 let message = "The requested size is currently not available in this location.";
-                Err(AzureRefusal::of(409, code, message))
+                Err(VendorRefusal::coded(409, code, message))
             }
         }
     }
@@ -231,7 +235,7 @@ impl FakeAzure {
         &mut self,
         context: &mut VendorContext<'_>,
         path: &str,
-    ) -> AzureResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let machine = &self.store.objects[path];
         let region = catalog::location(&machine.body["location"]).unwrap_or_default();
         let deleting = machine.body["properties"]["provisioningState"] == "Deleting";
@@ -239,9 +243,7 @@ impl FakeAzure {
             Some(operation) => operation,
             None => {
                 let name = machine.body["name"].as_str().unwrap_or_default();
-                let mut rng = self.account.rng(MACHINE.one, name, "delete");
-                let lasts = self.account.profile.delete.draw(&mut rng);
-                let lasts = context.slowed(lasts);
+                let lasts = self.account.deletion_time(context, MACHINE.one, name);
                 self.store
                     .begin(path, context.now, lasts, "Deleting", ArmEnd::Gone)
             }

@@ -1,8 +1,9 @@
 //! Networks, interfaces and security groups: what a request for one has to fulfil, and what uses them.
 
 use super::FakeAzure;
-use super::refusal::{AzureRefusal, AzureResult};
+use super::refusal;
 use super::store::{ArmKind, FIREWALL, INTERFACE, NETWORK, key};
+use crate::wire::{VendorRefusal, VendorResult};
 use ipnet::{IpNet, Ipv4Net};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -56,7 +57,7 @@ impl FakeAzure {
         &self,
         kind: &'static ArmKind,
         body: &mut Value,
-    ) -> AzureResult<()> {
+    ) -> VendorResult<()> {
         if kind == &NETWORK {
             for subnet in body["properties"]["subnets"]
                 .as_array()
@@ -77,21 +78,21 @@ impl FakeAzure {
     }
 
     /// Refuses references to what does not exist.
-    pub(super) fn check_references(&self, references: &Value) -> AzureResult<()> {
+    pub(super) fn check_references(&self, references: &Value) -> VendorResult<()> {
         let mut all = references.as_array().into_iter().flatten();
         all.try_for_each(|reference| self.check_reference(reference))
     }
 
     /// The same for a field that may be missing.
-    pub(super) fn check_reference(&self, reference: &Value) -> AzureResult<()> {
+    pub(super) fn check_reference(&self, reference: &Value) -> VendorResult<()> {
         if reference.is_null() || self.store.find(&reference["id"]).is_some() {
             Ok(())
         } else {
-            Err(AzureRefusal::reference(&reference["id"]))
+            Err(refusal::reference(&reference["id"]))
         }
     }
 
-    fn check_rules(&self, body: &Value) -> AzureResult<()> {
+    fn check_rules(&self, body: &Value) -> VendorResult<()> {
         let mut taken = BTreeSet::new();
         let rules = body["properties"]["securityRules"].as_array();
         for rule in rules.into_iter().flatten() {
@@ -99,15 +100,15 @@ impl FakeAzure {
             let rule = &rule["properties"];
             let priority = rule["priority"].as_u64().unwrap_or_default();
             if !(100..=4_096).contains(&priority) || name.is_empty() {
-                return Err(AzureRefusal::invalid("priority"));
+                return Err(refusal::invalid("priority"));
             }
             if !taken.insert((rule["direction"].to_string(), priority)) {
                 let message = format!("Security rule {name} conflicts with another one.");
-                return Err(AzureRefusal::of(400, "SecurityRuleConflict", message));
+                return Err(VendorRefusal::coded(400, "SecurityRuleConflict", message));
             }
             let blocks = texts(&rule["sourceAddressPrefixes"]).map(str::parse::<IpNet>);
             let blocks: Result<Vec<_>, _> = blocks.collect();
-            let blocks = blocks.map_err(|_| AzureRefusal::invalid("sourceAddressPrefixes"))?;
+            let blocks = blocks.map_err(|_| refusal::invalid("sourceAddressPrefixes"))?;
             let families: BTreeSet<_> = blocks
                 .iter()
                 .map(|block| matches!(block, IpNet::V4(_)))
@@ -115,7 +116,7 @@ impl FakeAzure {
             if families.len() > 1 {
                 let code = "ResourceCannotContainAddressPrefixesFromDifferentAddressFamilies";
                 let message = format!("{name} contains prefixes of different address families.");
-                return Err(AzureRefusal::of(400, code, message));
+                return Err(VendorRefusal::coded(400, code, message));
             }
             let groups = &rule["sourceApplicationSecurityGroups"];
             let sources = [
@@ -124,7 +125,7 @@ impl FakeAzure {
                 groups[0].is_object(),
             ];
             if sources.iter().filter(|is_set| **is_set).count() != 1 {
-                return Err(AzureRefusal::invalid("sourceAddressPrefix"));
+                return Err(refusal::invalid("sourceAddressPrefix"));
             }
             self.check_references(groups)?;
             self.check_references(&rule["destinationApplicationSecurityGroups"])?;
@@ -133,8 +134,8 @@ impl FakeAzure {
     }
 
     /// The first free address of a subnet.
-    pub(super) fn free_address(&self, subnet: &Value) -> AzureResult<Ipv4Addr> {
-        let missing = || AzureRefusal::reference(subnet);
+    pub(super) fn free_address(&self, subnet: &Value) -> VendorResult<Ipv4Addr> {
+        let missing = || refusal::reference(subnet);
         let id = key(subnet);
         let (network, _) = id.split_once("/subnets/").ok_or_else(missing)?;
         let network = self.store.objects.get(network).ok_or_else(missing)?;
@@ -156,17 +157,17 @@ impl FakeAzure {
         free.find(|address| !taken.contains(address))
             .ok_or_else(|| {
                 let message = "The subnet does not have enough capacity for one more address.";
-                AzureRefusal::of(400, "SubnetIsFull", message)
+                VendorRefusal::coded(400, "SubnetIsFull", message)
             })
     }
 }
 
 /// Subnets have to be within the network's range.
-pub(super) fn check_network(body: &mut Value) -> AzureResult<()> {
+pub(super) fn check_network(body: &mut Value) -> VendorResult<()> {
     let ranges = body["properties"]["addressSpace"]["addressPrefixes"].as_array();
     let ranges: Option<Vec<_>> = ranges.into_iter().flatten().map(block).collect();
     let ranges = ranges.filter(|ranges| !ranges.is_empty());
-    let ranges = ranges.ok_or_else(|| AzureRefusal::invalid("addressPrefixes"))?;
+    let ranges = ranges.ok_or_else(|| refusal::invalid("addressPrefixes"))?;
     let id = body["id"].as_str().unwrap_or_default().to_owned();
     let subnets = body.pointer_mut("/properties/subnets");
     let subnets = subnets.and_then(Value::as_array_mut);
@@ -176,7 +177,7 @@ pub(super) fn check_network(body: &mut Value) -> AzureResult<()> {
         let range = block(&subnet["properties"]["addressPrefix"]);
         if !range.is_some_and(|range| ranges.iter().any(|whole| whole.contains(&range))) {
             let message = format!("Subnet '{name}' is not valid in the virtual network.");
-            return Err(AzureRefusal::of(400, "NetcfgInvalidSubnet", message));
+            return Err(VendorRefusal::coded(400, "NetcfgInvalidSubnet", message));
         }
         subnet["id"] = own;
         subnet["properties"]["provisioningState"] = json!("Succeeded");

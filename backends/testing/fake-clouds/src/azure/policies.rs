@@ -4,10 +4,10 @@
 //! machine's interface is evaluated with the request for the machine.
 
 use super::FakeAzure;
-use super::refusal::{AzureRefusal, AzureResult};
+use super::refusal;
 use super::resources::read;
 use super::store::{FIREWALL, GROUP, INTERFACE, MACHINE, NETWORK};
-use crate::wire::{VendorRequest, VendorResponse};
+use crate::wire::{VendorRefusal, VendorRequest, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
 /// The type of resource groups as policies name it.
@@ -125,7 +125,7 @@ impl Assignment {
         json!({"evaluatedExpressions": [kind, field(self.path)]})
     }
 
-    fn refusal(&self, resource: &str) -> AzureRefusal {
+    fn refusal(&self, resource: &str) -> VendorRefusal {
         let definition = format!("{SCOPE}/policyDefinitions/{}", self.name);
         let identifiers = json!([{
             "policyAssignment": {"name": self.display_name, "id": self.id()},
@@ -142,7 +142,7 @@ impl Assignment {
             "policyAssignmentName": self.name,
             "policyAssignmentDisplayName": self.display_name,
         }});
-        AzureRefusal::of(403, "RequestDisallowedByPolicy", message).with_info(violation)
+        VendorRefusal::coded(403, "RequestDisallowedByPolicy", message).with_details(violation)
     }
 }
 
@@ -154,7 +154,12 @@ impl FakeAzure {
     }
 
     /// Refuses an object of this type and name if a policy denies it.
-    pub(super) fn enforce_policies(&self, kind: &str, name: &str, body: &Value) -> AzureResult<()> {
+    pub(super) fn enforce_policies(
+        &self,
+        kind: &str,
+        name: &str,
+        body: &Value,
+    ) -> VendorResult<()> {
         if kind == MACHINE.name {
             let interface =
                 &body["properties"]["networkProfile"]["networkInterfaceConfigurations"][0];
@@ -174,12 +179,12 @@ impl FakeAzure {
     pub(super) fn check_restrictions(
         &self,
         request: &VendorRequest,
-    ) -> AzureResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let body = read(request)?;
         let content = &body["resourceDetails"]["resourceContent"];
         let kind = content["type"]
             .as_str()
-            .ok_or_else(|| AzureRefusal::invalid("resourceContent"))?;
+            .ok_or_else(|| refusal::invalid("resourceContent"))?;
         let evaluations = self.violated(kind, content).into_iter().map(|it| {
             json!({
                 "policyInfo": {"policyAssignmentId": it.id()},

@@ -3,12 +3,12 @@
 //!
 //! Missing: dynamic public addresses, which a deallocation releases.
 
-use super::refusal::{AzureRefusal, AzureResult};
+use super::refusal;
 use super::store::{ArmEnd, FakeArmObject};
 use super::{FakeAzure, catalog};
 use crate::account::VendorContext;
 use crate::faults::{VendorFaultTarget, VendorFaultVerb};
-use crate::wire::VendorResponse;
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use quorate_manifest::time::Span;
 
 /// How long each of these operations takes.
@@ -34,10 +34,10 @@ impl FakeAzure {
         &mut self,
         context: &mut VendorContext<'_>,
         path: &str,
-    ) -> AzureResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let (key, action) = path.rsplit_once('/').unwrap_or_default();
         let machine = self.store.objects.get_mut(key);
-        let machine = machine.ok_or_else(|| AzureRefusal::missing(key))?;
+        let machine = machine.ok_or_else(|| refusal::missing(key))?;
         let deleting = machine.body["properties"]["provisioningState"] == "Deleting";
         let (meanwhile, end) = match (action, machine.power.filter(|_| !deleting)) {
             ("start" | "restart", Some("running")) => ("running", ArmEnd::Powered("running")),
@@ -52,9 +52,9 @@ impl FakeAzure {
             ("start" | "restart" | "poweroff" | "deallocate", _) => {
                 let message =
                     format!("Operation '{action}' is not allowed on the VM in its state.");
-                return Err(AzureRefusal::of(409, "OperationNotAllowed", message));
+                return Err(VendorRefusal::coded(409, "OperationNotAllowed", message));
             }
-            (_, _) => return Err(AzureRefusal::missing(path)),
+            (_, _) => return Err(refusal::missing(path)),
         };
         machine.power = Some(meanwhile);
         let region = catalog::location(&machine.body["location"]).unwrap_or_default();

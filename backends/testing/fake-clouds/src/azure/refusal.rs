@@ -1,84 +1,58 @@
 //! The error answers of Azure Resource Manager: `{"error": {"code", "message"}}`.
 
-use crate::wire::VendorResponse;
+use crate::account::DeniedRequest;
+use crate::wire::{VendorRefusal, VendorResponse};
 use serde_json::{Value, json};
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct AzureRefusal {
-    status: u16,
-    code: String,
-    message: String,
-    /// Seconds until the next request may succeed.
-    retry_after: Option<u64>,
-    /// The entries of `additionalInfo`.
-    info: Vec<Value>,
+pub(super) fn missing(path: &str) -> VendorRefusal {
+    let message = format!("The Resource '{path}' was not found.");
+    VendorRefusal::coded(404, "ResourceNotFound", message)
 }
 
-pub(super) type AzureResult<T> = Result<T, AzureRefusal>;
+/// A field of the body is missing or wrong.
+pub(super) fn invalid(field: &str) -> VendorRefusal {
+    let message = format!("The value of parameter {field} is invalid.");
+    VendorRefusal::coded(400, "InvalidParameter", message)
+}
 
-impl AzureRefusal {
-    pub(super) fn of(status: u16, code: &str, message: impl Into<String>) -> Self {
-        Self {
-            status,
-            code: code.to_owned(),
-            message: message.into(),
-            retry_after: None,
-            info: Vec::new(),
+/// The body refers to an object that does not exist.
+pub(super) fn reference(id: &Value) -> VendorRefusal {
+    let message = format!("Resource {id} referenced by the request was not found.");
+    VendorRefusal::coded(400, "InvalidResourceReference", message)
+}
+
+pub(super) fn denied(cause: DeniedRequest) -> VendorRefusal {
+    match cause {
+        DeniedRequest::MissingToken => {
+            let message = "Authentication failed. The 'Authorization' header is missing.";
+            VendorRefusal::coded(401, "AuthenticationFailed", message)
+        }
+        DeniedRequest::WrongToken => {
+            let message = "The access token is invalid.";
+            VendorRefusal::coded(401, "InvalidAuthenticationToken", message)
+        }
+        DeniedRequest::RateLimited(_) => {
+            let message = "Number of requests exceeded the limit. Please try again later.";
+            VendorRefusal::coded(429, "SubscriptionRequestsThrottled", message)
+        }
+        DeniedRequest::Failed(status, code) => {
+            let message = "The server encountered an error. Please try again later.";
+            VendorRefusal::new(status, message).with_code(code)
         }
     }
+}
 
-    pub(super) fn with_info(mut self, info: Value) -> Self {
-        self.info.push(info);
-        self
+/// The refusal's details are the only entry of `additionalInfo`.
+pub(super) fn response(refusal: VendorRefusal) -> VendorResponse {
+    let code = refusal.code.as_deref().unwrap_or(match refusal.status {
+        502 => "BadGateway",
+        503 => "ServiceUnavailable",
+        504 => "GatewayTimeout",
+        _ => "InternalServerError",
+    });
+    let mut error = json!({"code": code, "message": refusal.message});
+    if let Some(info) = refusal.details {
+        error["additionalInfo"] = json!([info]);
     }
-
-    pub(super) fn throttled(seconds: u64) -> Self {
-        let message = "Number of requests exceeded the limit. Please try again later.";
-        Self {
-            retry_after: Some(seconds),
-            ..Self::of(429, "SubscriptionRequestsThrottled", message)
-        }
-    }
-
-    pub(super) fn missing(path: &str) -> Self {
-        let message = format!("The Resource '{path}' was not found.");
-        Self::of(404, "ResourceNotFound", message)
-    }
-
-    /// A field of the body is missing or wrong.
-    pub(super) fn invalid(field: &str) -> Self {
-        let message = format!("The value of parameter {field} is invalid.");
-        Self::of(400, "InvalidParameter", message)
-    }
-
-    /// The body refers to an object that does not exist.
-    pub(super) fn reference(id: &Value) -> Self {
-        let message = format!("Resource {id} referenced by the request was not found.");
-        Self::of(400, "InvalidResourceReference", message)
-    }
-
-    /// A failure of the API itself.
-    pub(super) fn failure(status: u16, code: Option<&str>) -> Self {
-        let usual = match status {
-            502 => "BadGateway",
-            503 => "ServiceUnavailable",
-            504 => "GatewayTimeout",
-            _ => "InternalServerError",
-        };
-        let message = "The server encountered an error. Please try again later.";
-        Self::of(status, code.unwrap_or(usual), message)
-    }
-
-    pub(super) fn answer(self) -> VendorResponse {
-        let mut error = json!({"code": self.code, "message": self.message});
-        if !self.info.is_empty() {
-            error["additionalInfo"] = json!(self.info);
-        }
-        let mut answer = VendorResponse::new(self.status, json!({ "error": error }));
-        let after = self.retry_after.map(|seconds| seconds.to_string());
-        answer
-            .headers
-            .extend(after.map(|after| ("retry-after", after)));
-        answer
-    }
+    VendorResponse::new(refusal.status, json!({ "error": error }))
 }

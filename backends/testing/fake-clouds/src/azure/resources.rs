@@ -1,28 +1,32 @@
 //! What all objects in resource groups share: lists, reads, creation and change by PUT, and deletion.
 
-use super::refusal::{AzureRefusal, AzureResult};
+use super::refusal;
 use super::store::{
     ADDRESS, ArmKind, DISK, FIREWALL, FakeArmObject, INTERFACE, MACHINE, NETWORK, key, kind_named,
 };
 use super::{FakeAzure, catalog};
 use crate::account::VendorContext;
-use crate::wire::{VendorRequest, VendorResponse};
+use crate::wire::{VendorRefusal, VendorRequest, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
 /// What no tag's name may have.
 const WRONG_IN_TAGS: [char; 7] = ['<', '>', '%', '&', '\\', '?', '/'];
 
 /// The JSON object in a request.
-pub(super) fn read(request: &VendorRequest) -> AzureResult<Value> {
+pub(super) fn read(request: &VendorRequest) -> VendorResult<Value> {
     let body = serde_json::from_slice(&request.body).ok();
     let body = body.filter(Value::is_object).ok_or_else(|| {
         let message = "The request content was invalid and could not be deserialized.";
-        AzureRefusal::of(400, "InvalidRequestContent", message)
+        VendorRefusal::coded(400, "InvalidRequestContent", message)
     })?;
     let mut tags = body["tags"].as_object().into_iter().flatten();
     if let Some((name, _)) = tags.find(|(name, _)| name.contains(WRONG_IN_TAGS)) {
         let message = format!("The tag name '{name}' has reserved characters.");
-        return Err(AzureRefusal::of(400, "InvalidTagNameCharacters", message));
+        return Err(VendorRefusal::coded(
+            400,
+            "InvalidTagNameCharacters",
+            message,
+        ));
     }
     Ok(body)
 }
@@ -32,9 +36,9 @@ pub(super) fn last_part(path: &str) -> &str {
 }
 
 /// The deletion of what others use is refused.
-pub(super) fn in_use(code: &str) -> AzureRefusal {
+pub(super) fn in_use(code: &str) -> VendorRefusal {
     let message = "The resource is in use and cannot be deleted.";
-    AzureRefusal::of(400, code, message)
+    VendorRefusal::coded(400, code, message)
 }
 
 /// An id as Azure writes it in lists of machines: the group in capitals.
@@ -54,8 +58,8 @@ impl FakeAzure {
         context: &VendorContext<'_>,
         kind: &str,
         below: &str,
-    ) -> AzureResult<VendorResponse> {
-        let known = kind_named(kind).ok_or_else(|| AzureRefusal::missing(kind))?;
+    ) -> VendorResult<VendorResponse> {
+        let known = kind_named(kind).ok_or_else(|| refusal::missing(kind))?;
         if !below.is_empty() {
             self.open_group(below, false)?;
         }
@@ -98,7 +102,7 @@ impl FakeAzure {
         context: &mut VendorContext<'_>,
         kind: &'static ArmKind,
         path: &str,
-    ) -> AzureResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let method = context.request.method.as_str();
         self.open_group(path, method != "GET")?;
         let there = self.store.objects.get(path);
@@ -106,11 +110,11 @@ impl FakeAzure {
             let if_missing = context.request.headers.get("if-none-match");
             if there.is_some() && if_missing.is_some_and(|condition| condition == "*") {
                 let message = "The resource exists, and the request wants that it does not.";
-                return Err(AzureRefusal::of(412, "PreconditionFailed", message));
+                return Err(VendorRefusal::coded(412, "PreconditionFailed", message));
             }
             return self.put(context, kind, path);
         }
-        let object = there.ok_or_else(|| AzureRefusal::missing(path))?;
+        let object = there.ok_or_else(|| refusal::missing(path))?;
         match method {
             "GET" => {
                 let with_state = context.request.parameter("$expand") == Some("instanceView");
@@ -131,7 +135,7 @@ impl FakeAzure {
                     ..VendorResponse::nothing()
                 })
             }
-            _ => Err(AzureRefusal::missing(path)),
+            _ => Err(refusal::missing(path)),
         }
     }
 
@@ -140,10 +144,10 @@ impl FakeAzure {
         context: &mut VendorContext<'_>,
         kind: &'static ArmKind,
         path: &str,
-    ) -> AzureResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let mut body = read(context.request)?;
         let location = catalog::location(&body["location"]);
-        let location = location.ok_or_else(|| AzureRefusal::invalid("location"))?;
+        let location = location.ok_or_else(|| refusal::invalid("location"))?;
         let name = last_part(&context.request.path).to_owned();
         self.enforce_policies(kind.name, &name, &body)?;
         body["id"] = json!(context.request.path);
@@ -156,7 +160,11 @@ impl FakeAzure {
             }
             if object.body["location"] != location {
                 let message = "The resource already exists in another location.";
-                return Err(AzureRefusal::of(409, "InvalidResourceLocation", message));
+                return Err(VendorRefusal::coded(
+                    409,
+                    "InvalidResourceLocation",
+                    message,
+                ));
             }
         }
         if kind == &MACHINE {
@@ -186,7 +194,7 @@ impl FakeAzure {
     }
 
     /// Refuses the deletion of what others use.
-    fn check_unused(&self, object: &FakeArmObject) -> AzureResult<()> {
+    fn check_unused(&self, object: &FakeArmObject) -> VendorResult<()> {
         let properties = &object.body["properties"];
         let refused = |code: &str| Err(in_use(code));
         let of = object.kind;

@@ -1,27 +1,34 @@
 //! Maps methods and paths to the functions that carry them out. Paths are the same in all letters.
 
-use super::refusal::{AzureRefusal, AzureResult};
+use super::refusal;
 use super::store::{ArmEnd, ArmOperation, kind_named};
 use super::{FakeAzure, SUBSCRIPTION};
 use crate::account::VendorContext;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use serde_json::json;
 
 impl FakeAzure {
-    pub(super) fn route(&mut self, context: &mut VendorContext<'_>) -> AzureResult<VendorResponse> {
+    pub(super) fn route(
+        &mut self,
+        context: &mut VendorContext<'_>,
+    ) -> VendorResult<VendorResponse> {
         let request = context.request;
         if request.parameter("api-version").is_none() {
             let message = "The api-version query parameter (?api-version=) is required.";
-            return Err(AzureRefusal::of(400, "MissingApiVersionParameter", message));
+            return Err(VendorRefusal::coded(
+                400,
+                "MissingApiVersionParameter",
+                message,
+            ));
         }
         let path = request.path.to_ascii_lowercase();
         let parts: Vec<&str> = path.trim_matches('/').split('/').collect();
         let ["subscriptions", subscription, rest @ ..] = parts.as_slice() else {
-            return Err(AzureRefusal::missing(&path));
+            return Err(refusal::missing(&path));
         };
         if *subscription != SUBSCRIPTION {
             let message = format!("The subscription '{subscription}' could not be found.");
-            return Err(AzureRefusal::of(404, "SubscriptionNotFound", message));
+            return Err(VendorRefusal::coded(404, "SubscriptionNotFound", message));
         }
         match (request.method.as_str(), rest) {
             ("GET", ["locations"]) => Ok(self.list_locations()),
@@ -55,7 +62,7 @@ impl FakeAzure {
             ) => self.on_subnet(context, &path),
             (_, ["resourcegroups", _, "providers", space, kind, _]) => {
                 let kind = format!("{space}/{kind}");
-                let known = kind_named(&kind).ok_or_else(|| AzureRefusal::missing(&path))?;
+                let known = kind_named(&kind).ok_or_else(|| refusal::missing(&path))?;
                 self.on_object(context, known, &path)
             }
             ("POST", ["resourcegroups", _, "providers", _, "virtualmachines", _, _]) => {
@@ -68,7 +75,7 @@ impl FakeAzure {
             ("GET", ["providers", space, kind]) => {
                 self.list(context, &format!("{space}/{kind}"), "")
             }
-            (_, _) => Err(AzureRefusal::missing(&path)),
+            (_, _) => Err(refusal::missing(&path)),
         }
     }
 
@@ -77,32 +84,32 @@ impl FakeAzure {
         context: &VendorContext<'_>,
         rest: &[&str],
         path: &str,
-    ) -> AzureResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         match rest {
             ["skus"] => Ok(self.list_skus(context)),
             ["locations", region, "publishers", image @ ..] => self.get_images(region, image),
             ["locations", _, "operations", id] => self.get_operation(id),
             ["locations", region, "usages"] => Ok(self.list_usages(region)),
             [kind] => self.list(context, &format!("microsoft.compute/{kind}"), ""),
-            _ => Err(AzureRefusal::missing(path)),
+            _ => Err(refusal::missing(path)),
         }
     }
 
-    fn operation(&self, id: &str) -> AzureResult<&ArmOperation> {
+    fn operation(&self, id: &str) -> VendorResult<&ArmOperation> {
         let found = id.parse::<u64>().ok();
         let found = found.and_then(|id| self.store.operations.get(&id));
-        found.ok_or_else(|| AzureRefusal::missing(id))
+        found.ok_or_else(|| refusal::missing(id))
     }
 
     /// What a `location` header leads to: 202 until the work has ended.
-    fn get_result(&self, id: &str) -> AzureResult<VendorResponse> {
+    fn get_result(&self, id: &str) -> VendorResult<VendorResponse> {
         Ok(VendorResponse {
             status: if self.operation(id)?.over { 200 } else { 202 },
             ..VendorResponse::nothing()
         })
     }
 
-    fn get_operation(&self, id: &str) -> AzureResult<VendorResponse> {
+    fn get_operation(&self, id: &str) -> VendorResult<VendorResponse> {
         let operation = self.operation(id)?;
         let failed = |code: &str, message: &str| json!({"name": id, "status": "Failed", "error": {"code": code, "message": message}});
         let body = match (operation.over, operation.end) {

@@ -2,11 +2,11 @@
 
 use super::FakeAzure;
 use super::network::check_network;
-use super::refusal::{AzureRefusal, AzureResult};
+use super::refusal;
 use super::resources::{in_use, last_part, read};
 use super::store::{NETWORK, key};
 use crate::account::VendorContext;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
 /// The path of the network in that of its subnets, or of one of them.
@@ -17,10 +17,10 @@ fn network_of(path: &str) -> &str {
 
 impl FakeAzure {
     /// The subnets of a network, as answers show them. `path` is that of one of them, or of all.
-    fn subnets(&self, path: &str) -> AzureResult<Vec<Value>> {
+    fn subnets(&self, path: &str) -> VendorResult<Vec<Value>> {
         let network = network_of(path);
         let object = self.store.objects.get(network);
-        let object = object.ok_or_else(|| AzureRefusal::missing(network))?;
+        let object = object.ok_or_else(|| refusal::missing(network))?;
         let mut shown = self.show(object, false);
         Ok(match shown["properties"]["subnets"].take() {
             Value::Array(subnets) => subnets,
@@ -28,7 +28,7 @@ impl FakeAzure {
         })
     }
 
-    pub(super) fn list_subnets(&self, path: &str) -> AzureResult<VendorResponse> {
+    pub(super) fn list_subnets(&self, path: &str) -> VendorResult<VendorResponse> {
         self.open_group(path, false)?;
         let body = json!({"value": self.subnets(path)?});
         Ok(VendorResponse::new(200, body))
@@ -39,7 +39,7 @@ impl FakeAzure {
         &mut self,
         context: &VendorContext<'_>,
         path: &str,
-    ) -> AzureResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let method = context.request.method.as_str();
         self.open_group(path, method != "GET")?;
         let mut subnets = self.subnets(path)?.into_iter();
@@ -47,11 +47,11 @@ impl FakeAzure {
             return self.put_subnet(context, path);
         }
         let shown = subnets.find(|subnet| key(&subnet["id"]) == path);
-        let shown = shown.ok_or_else(|| AzureRefusal::missing(path))?;
+        let shown = shown.ok_or_else(|| refusal::missing(path))?;
         match method {
             "GET" => return Ok(VendorResponse::new(200, shown)),
             "DELETE" => {}
-            _ => return Err(AzureRefusal::missing(path)),
+            _ => return Err(refusal::missing(path)),
         }
         let inside = shown["properties"]["ipConfigurations"].as_array();
         if inside.is_some_and(|inside| !inside.is_empty()) {
@@ -73,7 +73,7 @@ impl FakeAzure {
         &mut self,
         context: &VendorContext<'_>,
         path: &str,
-    ) -> AzureResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let subnet = read(context.request)?;
         let name = last_part(&context.request.path);
         let alone = json!({"properties": {"subnets": [subnet]}});

@@ -73,14 +73,14 @@ fn a_machine_comes_and_goes_with_its_parts() {
     let (status, made) = account.ask("PUT", &path(MACHINE), &machine());
     assert_eq!(status, 201, "{made}");
     assert_eq!(made["properties"]["provisioningState"], "Creating");
-    assert_eq!(account.cloud.things(account.now).len(), 6);
+    assert_eq!(account.cloud.at(account.now).things().len(), 6);
     for rest in [NETWORK, FIREWALL] {
         let (status, code) = code(&mut account, "DELETE", rest, &Value::Null);
         assert_eq!(status, 400);
         assert!(code.starts_with("InUse"), "{code}");
     }
     account.wait(600);
-    let things = account.cloud.things(account.now);
+    let things = account.cloud.at(account.now).things();
     let running = things.iter().find(|it| it.kind == "virtualMachine");
     let running = running.unwrap();
     assert_eq!(running.state, "Succeeded");
@@ -95,7 +95,7 @@ fn a_machine_comes_and_goes_with_its_parts() {
     let deleted = code(&mut account, "DELETE", MACHINE, &Value::Null);
     assert_eq!(deleted.0, 202);
     account.wait(600);
-    assert_eq!(account.cloud.things(account.now).len(), 3);
+    assert_eq!(account.cloud.at(account.now).things().len(), 3);
 }
 
 #[test]
@@ -170,7 +170,7 @@ fn refusals_have_the_vendors_codes() {
     );
     assert_eq!(other.1["error"]["code"], "SubscriptionNotFound");
     account.wait(600);
-    assert!(account.cloud.things(account.now).is_empty());
+    assert!(account.cloud.at(account.now).things().is_empty());
 }
 
 #[test]
@@ -234,5 +234,5 @@ fn an_interface_of_its_own_outlives_the_machine() {
     for own in [&interface, &address] {
         assert_eq!(code(&mut account, "DELETE", own, &Value::Null).0, 200);
     }
-    assert_eq!(account.cloud.things(account.now).len(), 3);
+    assert_eq!(account.cloud.at(account.now).things().len(), 3);
 }

@@ -3,7 +3,8 @@
 
 use super::catalog::{SHARED, VARIANTS};
 use crate::account::{MachineShortage, VendorContext};
-use crate::json_cloud::{JsonObject, JsonRefusal, JsonResult, JsonStore};
+use crate::json_cloud::{JsonObject, JsonStore};
+use crate::wire::{VendorRefusal, VendorResult};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use quorate_manifest::time::{Span, Time};
@@ -29,9 +30,9 @@ enum Scope {
 }
 
 impl Selector {
-    fn of(data: &Value) -> JsonResult<Self> {
+    fn of(data: &Value) -> VendorResult<Self> {
         let selector = Self::deserialize(&data["selector"]);
-        selector.map_err(|error| JsonRefusal::new(400, error.to_string()))
+        selector.map_err(|error| VendorRefusal::new(400, error.to_string()))
     }
 
     fn matches(&self, now: Time, instance: &JsonObject) -> bool {
@@ -73,11 +74,11 @@ pub(super) fn rent(
     store: &mut JsonStore,
     context: &mut VendorContext<'_>,
     data: &Value,
-) -> JsonResult<Value> {
+) -> VendorResult<Value> {
     let place = &data["selector"]["ByInstanceTypeAndLocation"];
     let config = &data["config"]["VirtualMachine"];
     if !config["image_url"].is_string() || !data["with_public_ip"].is_boolean() {
-        return Err(JsonRefusal::new(
+        return Err(VendorRefusal::new(
             400,
             "expected `image_url` and `with_public_ip`",
         ));
@@ -87,13 +88,13 @@ pub(super) fn rent(
         place["instance_type"] == *name && regions.is_none_or(|it| it.contains(&json!(region)))
     });
     let (variant, region, _) =
-        offer.ok_or_else(|| JsonRefusal::new(400, "instance type not found"))?;
+        offer.ok_or_else(|| VendorRefusal::new(400, "instance type not found"))?;
     let name = data["name"].as_str().unwrap_or_default();
     let have = store.objects.iter().filter(|it| is_rented(it)).count();
     let (built, succeeds) = match store.build(context, [region, region, variant], name, have) {
         Ok(build) => build,
-        Err(MachineShortage::Quota) => return Err(JsonRefusal::new(400, "quota exceeded")),
-        Err(MachineShortage::SoldOut(_)) => return Err(JsonRefusal::new(503, "no free node")),
+        Err(MachineShortage::Quota) => return Err(VendorRefusal::new(400, "quota exceeded")),
+        Err(MachineShortage::SoldOut(_)) => return Err(VendorRefusal::new(503, "no free node")),
     };
     let calendar = store.account.calendar;
     let body = json!({
@@ -125,7 +126,7 @@ pub(super) fn rent(
     Ok(json!({"instance_ids": [instance.id]}))
 }
 
-pub(super) fn list(store: &JsonStore, now: Time, data: &Value) -> JsonResult<Value> {
+pub(super) fn list(store: &JsonStore, now: Time, data: &Value) -> VendorResult<Value> {
     let selector = Selector::of(data)?;
     let selected = store.objects.iter().filter(|it| selector.matches(now, it));
     let shown = selected.map(|it| {
@@ -143,7 +144,7 @@ pub(super) fn act(
     store: &mut JsonStore,
     context: &mut VendorContext<'_>,
     data: &Value,
-) -> JsonResult<()> {
+) -> VendorResult<()> {
     let (selector, now) = (Selector::of(data)?, context.now);
     let done = now + context.slowed(Span::from_secs(15));
     let action = context.request.path.trim_start_matches("/instances/");

@@ -1,11 +1,11 @@
 //! Actions: what takes time with a droplet, and its result.
 
 use super::catalog::show_region;
-use super::refusal::{DigitalOceanFields, DigitalOceanRefusal, DigitalOceanResult};
+use super::refusal::{self, DigitalOceanFields};
 use super::store::{DropletAction, DropletActionEnd, DropletStatus};
 use super::{FakeDigitalOcean, listing};
 use crate::account::VendorContext;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorResponse, VendorResult};
 use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
@@ -65,11 +65,9 @@ impl FakeDigitalOcean {
     }
 
     /// Refuses a request while an action is in progress.
-    pub(super) fn unlocked(&self, droplet: u64) -> DigitalOceanResult<()> {
+    pub(super) fn unlocked(&self, droplet: u64) -> VendorResult<()> {
         if self.locked(droplet) {
-            Err(DigitalOceanRefusal::impossible(
-                "Droplet already has a pending event.",
-            ))
+            Err(refusal::impossible("Droplet already has a pending event."))
         } else {
             Ok(())
         }
@@ -95,9 +93,9 @@ impl FakeDigitalOcean {
         })
     }
 
-    pub(super) fn get_action(&self, id: &str) -> DigitalOceanResult<VendorResponse> {
+    pub(super) fn get_action(&self, id: &str) -> VendorResult<VendorResponse> {
         let found = id.parse().ok().and_then(|id| self.store.actions.get(&id));
-        let action = found.ok_or_else(DigitalOceanRefusal::not_found)?;
+        let action = found.ok_or_else(refusal::not_found)?;
         Ok(VendorResponse::new(
             200,
             json!({"action": self.show_action(action)}),
@@ -109,7 +107,7 @@ impl FakeDigitalOcean {
         &self,
         context: &VendorContext<'_>,
         droplet: Option<u64>,
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let all = self.store.actions.values().rev();
         let of = all.filter(|action| droplet.is_none_or(|id| id == action.droplet));
         let shown = of.map(|action| self.show_action(action)).collect();
@@ -120,7 +118,7 @@ impl FakeDigitalOcean {
         &mut self,
         context: &mut VendorContext<'_>,
         droplet: u64,
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let (kind, to) = match fields.text("type")? {
             "power_on" => ("power_on", DropletStatus::Active),
@@ -139,15 +137,14 @@ impl FakeDigitalOcean {
         };
         if let Some(state) = already {
             let message = format!("Droplet is already powered {state}.");
-            return Err(DigitalOceanRefusal::impossible(message));
+            return Err(refusal::impossible(message));
         }
         if kind == "rename" {
             let name = fields.text("name")?.to_owned();
             let renamed = self.store.droplets.get_mut(&droplet);
             renamed.expect("it was found").name = name;
         }
-        let slow = context.faults.slow_factor(context.now, context.target());
-        let lasts = Span((POWER.0 as f64 * slow) as u64);
+        let lasts = context.slowed(POWER);
         let id = self.begin(context.now, kind, droplet, lasts, DropletActionEnd::Is(to));
         let action = &self.store.actions[&id];
         Ok(VendorResponse::new(

@@ -3,10 +3,10 @@
 //! Names and sizes are the vendor's. Prices are zero, because no client of ours reads them. Does
 //! not know what is sold out: that is a fault.
 
-use super::refusal::{DigitalOceanRefusal, DigitalOceanResult};
+use super::refusal;
 use super::{FakeDigitalOcean, listing};
 use crate::account::VendorContext;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
 /// Slugs and names.
@@ -149,7 +149,7 @@ impl FakeDigitalOcean {
         &self,
         context: &VendorContext<'_>,
         plural: &str,
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let (faults, now) = (&context.faults, context.now);
         let all: Vec<Value> = match plural {
             "regions" => REGIONS.iter().map(|(slug, _)| show_region(slug)).collect(),
@@ -162,8 +162,8 @@ impl FakeDigitalOcean {
         listing::answer(context.request, plural, all)
     }
 
-    pub(super) fn get_image(&self, named: &str) -> DigitalOceanResult<VendorResponse> {
-        let found = image_of(&json!(named)).ok_or_else(DigitalOceanRefusal::not_found)?;
+    pub(super) fn get_image(&self, named: &str) -> VendorResult<VendorResponse> {
+        let found = image_of(&json!(named)).ok_or_else(refusal::not_found)?;
         Ok(VendorResponse::new(200, json!({"image": found.shown()})))
     }
 }

@@ -2,11 +2,11 @@
 
 use super::FakeDigitalOcean;
 use super::catalog::{DropletImage, DropletSize, image_of, region, size_of};
-use super::refusal::{DigitalOceanFields, DigitalOceanRefusal, DigitalOceanResult};
+use super::refusal::{self, DigitalOceanFields};
 use super::store::{Droplet, DropletActionEnd, DropletStatus, of_uuid};
 use crate::account::{MachineShortage, VendorContext};
 use crate::faults::VendorFaultTarget;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorResponse, VendorResult};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -38,19 +38,18 @@ impl FakeDigitalOcean {
     pub(super) fn create_droplet(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let order = self.order(&fields)?;
         self.check_availability(context, &order)?;
         let private = self.free_address(order.vpc)?;
-        self.account.count("droplet", &order.name);
-        let lag = self.account.lag(context, "droplet", &order.name, "listed");
+        let listed = self.account.register(context, "droplet", &order.name);
         let id = self.store.next_id();
         let tags = order.tags.iter().map(|tag| self.tag(tag)).collect();
         let droplet = Droplet {
             id,
             made: context.now,
-            listed: context.now + lag,
+            listed,
             status: DropletStatus::New,
             size: order.size,
             image: order.image,
@@ -72,7 +71,7 @@ impl FakeDigitalOcean {
         Ok(VendorResponse::new(202, body))
     }
 
-    fn order(&self, fields: &DigitalOceanFields) -> DigitalOceanResult<DropletOrder> {
+    fn order(&self, fields: &DigitalOceanFields) -> VendorResult<DropletOrder> {
         let name = fields.text("name")?.to_owned();
         if !is_name(&name) {
             return fields.wrong("name", "must be a valid hostname");
@@ -96,7 +95,7 @@ impl FakeDigitalOcean {
         for key in fields.list("ssh_keys")? {
             if self.key_named(key).is_none() {
                 let why = format!("{key} are invalid key identifiers for Droplet creation.");
-                return Err(DigitalOceanRefusal::impossible(why));
+                return Err(refusal::impossible(why));
             }
         }
         let tags = fields.texts("tags")?;
@@ -115,26 +114,24 @@ impl FakeDigitalOcean {
     }
 
     /// The VPC in the request, or the region's default.
-    fn wanted_vpc(&self, fields: &DigitalOceanFields, region: &str) -> DigitalOceanResult<u64> {
+    fn wanted_vpc(&self, fields: &DigitalOceanFields, region: &str) -> VendorResult<u64> {
         let mut here = self.store.vpcs.values().filter(|vpc| vpc.region == region);
         let found = match fields.maybe_text("vpc_uuid")? {
             Some(uuid) => here.find(|vpc| Some(vpc.id) == of_uuid(uuid)),
             None => here.find(|vpc| vpc.default),
         };
         let id = found.map(|vpc| vpc.id);
-        id.ok_or_else(|| {
-            DigitalOceanRefusal::impossible("The VPC is not there, or is in another region.")
-        })
+        id.ok_or_else(|| refusal::impossible("The VPC is not there, or is in another region."))
     }
 
     /// The first free address of a VPC after the gateway's.
-    fn free_address(&self, vpc: u64) -> DigitalOceanResult<Ipv4Addr> {
+    fn free_address(&self, vpc: u64) -> VendorResult<Ipv4Addr> {
         let droplets = self.store.droplets.values();
         let here = droplets.filter(|droplet| droplet.vpc == vpc);
         let taken: BTreeSet<Ipv4Addr> = here.map(|droplet| droplet.private).collect();
         let mut all = self.store.vpcs[&vpc].block.hosts().skip(1);
         let free = all.find(|address| !taken.contains(address));
-        free.ok_or_else(|| DigitalOceanRefusal::impossible("The VPC has no address left."))
+        free.ok_or_else(|| refusal::impossible("The VPC has no address left."))
     }
 
     /// Refuses a valid request if the account or the region has no room.
@@ -142,7 +139,7 @@ impl FakeDigitalOcean {
         &self,
         context: &mut VendorContext<'_>,
         order: &DropletOrder,
-    ) -> DigitalOceanResult<()> {
+    ) -> VendorResult<()> {
         let have = self.store.droplets.len() as u32;
         let target = VendorFaultTarget {
             region: order.region,
@@ -153,11 +150,11 @@ impl FakeDigitalOcean {
             None => Ok(()),
             Some(MachineShortage::Quota) => {
                 let why = "creating this/these droplet(s) will exceed your droplet limit";
-                Err(DigitalOceanRefusal::impossible(why))
+                Err(refusal::impossible(why))
             }
-            Some(MachineShortage::SoldOut(_)) => Err(DigitalOceanRefusal::impossible(
-                "Size is not available in this region.",
-            )),
+            Some(MachineShortage::SoldOut(_)) => {
+                Err(refusal::impossible("Size is not available in this region."))
+            }
         }
     }
 

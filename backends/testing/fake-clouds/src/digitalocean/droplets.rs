@@ -1,11 +1,11 @@
 //! Droplets after their creation.
 
 use super::catalog::show_region;
-use super::refusal::{DigitalOceanRefusal, DigitalOceanResult};
+use super::refusal;
 use super::store::{Droplet, DropletActionEnd, DropletStatus, uuid};
 use super::{FakeDigitalOcean, listing};
 use crate::account::VendorContext;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
@@ -14,13 +14,13 @@ impl FakeDigitalOcean {
     pub(super) fn list_droplets(
         &self,
         context: &VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let (name, tag) = (
             context.request.parameter("name"),
             context.request.parameter("tag_name"),
         );
         if name.is_some() && tag.is_some() {
-            return Err(DigitalOceanRefusal::of(
+            return Err(VendorRefusal::new(
                 400,
                 "name and tag_name cannot be combined",
             ));
@@ -40,13 +40,13 @@ impl FakeDigitalOcean {
         listing::answer(context.request, "droplets", all)
     }
 
-    pub(super) fn droplet(&self, id: &str) -> DigitalOceanResult<&Droplet> {
+    pub(super) fn droplet(&self, id: &str) -> VendorResult<&Droplet> {
         let found = id.parse().ok();
         let found = found.and_then(|id: u64| self.store.droplets.get(&id));
-        found.ok_or_else(DigitalOceanRefusal::not_found)
+        found.ok_or_else(refusal::not_found)
     }
 
-    pub(super) fn get_droplet(&self, id: &str) -> DigitalOceanResult<VendorResponse> {
+    pub(super) fn get_droplet(&self, id: &str) -> VendorResult<VendorResponse> {
         let shown = self.show_droplet(self.droplet(id)?);
         Ok(VendorResponse::new(200, json!({ "droplet": shown })))
     }
@@ -55,20 +55,12 @@ impl FakeDigitalOcean {
         &mut self,
         context: &mut VendorContext<'_>,
         id: &str,
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let droplet = self.droplet(id)?;
         let (id, name) = (droplet.id, droplet.name.clone());
         self.unlocked(id)?;
-        let mut rng = self.account.rng("droplet", &name, "delete");
-        let slow = context.faults.slow_factor(context.now, context.target());
-        let lasts = self.account.profile.delete.draw(&mut rng).0 as f64 * slow;
-        self.begin(
-            context.now,
-            "destroy",
-            id,
-            Span(lasts as u64),
-            DropletActionEnd::Gone,
-        );
+        let lasts = self.account.deletion_time(context, "droplet", &name);
+        self.begin(context.now, "destroy", id, lasts, DropletActionEnd::Gone);
         Ok(VendorResponse::nothing())
     }
 

@@ -1,11 +1,11 @@
 //! Firewalls: their rules, and the droplets and tags to which they apply.
 
-use super::refusal::{DigitalOceanFields, DigitalOceanRefusal, DigitalOceanResult};
+use super::refusal::{self, DigitalOceanFields};
 use super::store::{DigitalOceanFirewall, of_uuid, uuid};
 use super::{FakeDigitalOcean, listing};
 use crate::account::VendorContext;
 use crate::fields::is_port_range;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use ipnet::IpNet;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -26,22 +26,22 @@ struct FirewallRequest {
 }
 
 impl FakeDigitalOcean {
-    fn firewall(&self, id: &str) -> DigitalOceanResult<&DigitalOceanFirewall> {
+    fn firewall(&self, id: &str) -> VendorResult<&DigitalOceanFirewall> {
         let found = of_uuid(id).and_then(|id| self.store.firewalls.get(&id));
-        found.ok_or_else(DigitalOceanRefusal::not_found)
+        found.ok_or_else(refusal::not_found)
     }
 
     pub(super) fn list_firewalls(
         &self,
         context: &VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let all = self.store.firewalls.values();
         let all = all.map(|it| (it.listed, self.show_firewall(it)));
         let all = self.account.listed(context, "firewalls", all);
         listing::answer(context.request, "firewalls", all)
     }
 
-    pub(super) fn get_firewall(&self, id: &str) -> DigitalOceanResult<VendorResponse> {
+    pub(super) fn get_firewall(&self, id: &str) -> VendorResult<VendorResponse> {
         let shown = self.show_firewall(self.firewall(id)?);
         Ok(VendorResponse::new(200, json!({ "firewall": shown })))
     }
@@ -49,16 +49,13 @@ impl FakeDigitalOcean {
     pub(super) fn create_firewall(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let wanted = self.wanted_firewall(context, None)?;
-        self.account.count("firewall", &wanted.name);
-        let lag = self
-            .account
-            .lag(context, "firewall", &wanted.name, "listed");
+        let listed = self.account.register(context, "firewall", &wanted.name);
         let firewall = DigitalOceanFirewall {
             id: self.store.next_id(),
             made: context.now,
-            listed: context.now + lag,
+            listed,
             name: wanted.name,
             inbound: wanted.inbound,
             outbound: wanted.outbound,
@@ -74,7 +71,7 @@ impl FakeDigitalOcean {
         &mut self,
         context: &VendorContext<'_>,
         id: &str,
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let own = self.firewall(id)?.id;
         let wanted = self.wanted_firewall(context, Some(own))?;
         let firewall = self.store.firewalls.get_mut(&own).expect("it was found");
@@ -88,7 +85,7 @@ impl FakeDigitalOcean {
         &mut self,
         context: &mut VendorContext<'_>,
         id: &str,
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let firewall = self.firewall(id)?;
         let (id, name) = (firewall.id, firewall.name.clone());
         let shown = self.show_firewall(firewall);
@@ -102,7 +99,7 @@ impl FakeDigitalOcean {
         &self,
         context: &VendorContext<'_>,
         except: Option<u64>,
-    ) -> DigitalOceanResult<FirewallRequest> {
+    ) -> VendorResult<FirewallRequest> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let name = fields.name(255)?;
         let inner = |byte: u8| byte.is_ascii_alphanumeric() || b".-".contains(&byte);
@@ -111,7 +108,7 @@ impl FakeDigitalOcean {
         }
         let mut others = self.store.firewalls.values();
         if others.any(|it| it.name == name && Some(it.id) != except) {
-            return Err(DigitalOceanRefusal::of(409, "duplicate name"));
+            return Err(VendorRefusal::new(409, "duplicate name"));
         }
         let (inbound, outbound) = (
             rules(&fields, "inbound_rules", "sources")?,
@@ -155,7 +152,7 @@ impl FakeDigitalOcean {
 }
 
 /// Reads rules into the form in which answers show them.
-fn rules(fields: &DigitalOceanFields, name: &str, peers: &str) -> DigitalOceanResult<Vec<Value>> {
+fn rules(fields: &DigitalOceanFields, name: &str, peers: &str) -> VendorResult<Vec<Value>> {
     let each = fields.objects(name)?.into_iter().map(|rule| {
         let protocol = rule.text("protocol")?;
         if !["tcp", "udp", "icmp"].contains(&protocol) {

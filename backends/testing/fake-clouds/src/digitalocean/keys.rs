@@ -1,32 +1,29 @@
 //! SSH keys of the account.
 
-use super::refusal::{DigitalOceanFields, DigitalOceanRefusal, DigitalOceanResult};
+use super::refusal::{self, DigitalOceanFields};
 use super::store::DigitalOceanKey;
 use super::{FakeDigitalOcean, listing};
 use crate::account::VendorContext;
 use crate::key_fingerprint::fingerprint;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
 impl FakeDigitalOcean {
     /// By id or fingerprint.
-    fn key(&self, named: &str) -> DigitalOceanResult<&DigitalOceanKey> {
+    fn key(&self, named: &str) -> VendorResult<&DigitalOceanKey> {
         let mut all = self.store.keys.values();
         let found = all.find(|key| key.fingerprint == named || key.id.to_string() == named);
-        found.ok_or_else(DigitalOceanRefusal::not_found)
+        found.ok_or_else(refusal::not_found)
     }
 
-    pub(super) fn list_keys(
-        &self,
-        context: &VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorResponse> {
+    pub(super) fn list_keys(&self, context: &VendorContext<'_>) -> VendorResult<VendorResponse> {
         let all = self.store.keys.values();
         let all = all.map(|it| (it.listed, show(it)));
         let all = self.account.listed(context, "ssh_keys", all);
         listing::answer(context.request, "ssh_keys", all)
     }
 
-    pub(super) fn get_key(&self, named: &str) -> DigitalOceanResult<VendorResponse> {
+    pub(super) fn get_key(&self, named: &str) -> VendorResult<VendorResponse> {
         let shown = show(self.key(named)?);
         Ok(VendorResponse::new(200, json!({ "ssh_key": shown })))
     }
@@ -34,7 +31,7 @@ impl FakeDigitalOcean {
     pub(super) fn create_key(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let name = fields.text("name")?.to_owned();
         let line = fields.text("public_key")?.trim().to_owned();
@@ -44,13 +41,12 @@ impl FakeDigitalOcean {
         let mut all = self.store.keys.values();
         if all.any(|key| key.fingerprint == fingerprint) {
             let why = "SSH Key is already in use on your account";
-            return Err(DigitalOceanRefusal::impossible(why));
+            return Err(refusal::impossible(why));
         }
-        self.account.count("ssh_key", &name);
-        let lag = self.account.lag(context, "ssh_key", &name, "listed");
+        let listed = self.account.register(context, "ssh_key", &name);
         let key = DigitalOceanKey {
             id: self.store.next_id(),
-            listed: context.now + lag,
+            listed,
             name,
             line,
             fingerprint,
@@ -64,7 +60,7 @@ impl FakeDigitalOcean {
         &mut self,
         context: &VendorContext<'_>,
         named: &str,
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let name = fields.text("name")?.to_owned();
         let id = self.key(named)?.id;
@@ -76,7 +72,7 @@ impl FakeDigitalOcean {
         &mut self,
         context: &mut VendorContext<'_>,
         named: &str,
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let key = self.key(named)?;
         let (id, name, shown) = (key.id, key.name.clone(), show(key));
         self.store.keys.remove(&id);

@@ -1,7 +1,6 @@
 //! Lists with pages, each of which links to the others.
 
-use super::refusal::{DigitalOceanRefusal, DigitalOceanResult};
-use crate::wire::{VendorRequest, VendorResponse};
+use crate::wire::{ListPage, VendorRefusal, VendorRequest, VendorResponse, VendorResult};
 use serde_json::{Map, Value, json};
 
 /// Default and maximum page size.
@@ -12,41 +11,27 @@ pub(super) fn answer(
     request: &VendorRequest,
     key: &str,
     all: Vec<Value>,
-) -> DigitalOceanResult<VendorResponse> {
-    let number = |name: &str, default: usize, most: usize| match request.parameter(name) {
-        None => Ok(default),
-        Some(text) => match text.parse() {
-            Ok(number) if (1..=most).contains(&number) => Ok(number),
-            Ok(_) | Err(_) => Err(DigitalOceanRefusal::of(
-                400,
-                format!("{name} must be 1 to {most}"),
-            )),
-        },
-    };
-    let page = number("page", 1, usize::MAX)?;
-    let per_page = number("per_page", PER_PAGE.0, PER_PAGE.1)?;
-    let total = all.len();
-    let last = total.div_ceil(per_page).max(1);
+) -> VendorResult<VendorResponse> {
+    let invalid = |name: &str, why: &str| VendorRefusal::new(400, format!("{name} {why}"));
+    let page = ListPage::select(request, PER_PAGE, all, invalid)?;
     let mut pages = Map::new();
     let mut lead = |name: &str, page: usize| {
         pages.insert(name.to_owned(), json!(address(request, page)));
     };
-    if page > 1 {
+    if page.number > 1 {
         lead("first", 1);
-        lead("prev", page - 1);
+        lead("prev", page.number - 1);
     }
-    if page < last {
-        lead("next", page + 1);
-        lead("last", last);
+    if page.number < page.last {
+        lead("next", page.number + 1);
+        lead("last", page.last);
     }
     let links = if pages.is_empty() {
         json!({})
     } else {
         json!({ "pages": pages })
     };
-    let skipped = (page - 1).saturating_mul(per_page);
-    let shown: Vec<Value> = all.into_iter().skip(skipped).take(per_page).collect();
-    let body = json!({key: shown, "links": links, "meta": {"total": total}});
+    let body = json!({key: page.items, "links": links, "meta": {"total": page.total}});
     Ok(VendorResponse::new(200, body))
 }
 

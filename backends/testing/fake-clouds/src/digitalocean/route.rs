@@ -1,15 +1,15 @@
 //! Maps methods and paths to the functions that carry them out.
 
 use super::FakeDigitalOcean;
-use super::refusal::{DigitalOceanRefusal, DigitalOceanResult};
+use super::refusal;
 use crate::account::VendorContext;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorResponse, VendorResult};
 
 impl FakeDigitalOcean {
     pub(super) fn route(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let request = context.request;
         let parts: Vec<&str> = request.path.split('/').skip(1).collect();
         match (request.method.as_str(), parts.as_slice()) {
@@ -48,7 +48,7 @@ impl FakeDigitalOcean {
             ("DELETE", ["tags", name]) => self.delete_tag(name),
             ("POST", ["tags", name, "resources"]) => self.retag(context, name, true),
             ("DELETE", ["tags", name, "resources"]) => self.retag(context, name, false),
-            (_, _) => Err(DigitalOceanRefusal::not_found()),
+            (_, _) => Err(refusal::not_found()),
         }
     }
 
@@ -57,7 +57,7 @@ impl FakeDigitalOcean {
         context: &mut VendorContext<'_>,
         method: &str,
         rest: &[&str],
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         match (method, rest) {
             ("GET", []) => self.list_droplets(context),
             ("POST", []) => self.create_droplet(context),
@@ -71,7 +71,7 @@ impl FakeDigitalOcean {
                 let id = self.droplet(id)?.id;
                 self.act(context, id)
             }
-            (_, _) => Err(DigitalOceanRefusal::not_found()),
+            (_, _) => Err(refusal::not_found()),
         }
     }
 
@@ -80,7 +80,7 @@ impl FakeDigitalOcean {
         context: &mut VendorContext<'_>,
         method: &str,
         rest: &[&str],
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         match (method, rest) {
             ("GET", []) => self.list_vpcs(context),
             ("POST", []) => self.create_vpc(context),
@@ -89,7 +89,7 @@ impl FakeDigitalOcean {
             ("PATCH", [id]) => self.update_vpc(context, id, false),
             ("DELETE", [id]) => self.delete_vpc(context, id),
             ("GET", [id, "members"]) => self.list_members(context, id),
-            (_, _) => Err(DigitalOceanRefusal::not_found()),
+            (_, _) => Err(refusal::not_found()),
         }
     }
 }

@@ -156,15 +156,7 @@ impl DigitalOceanStore {
 
     /// All objects, in the order of their creation.
     pub(super) fn things(&self) -> Vec<FakeCloudObject> {
-        let thing = |kind: &str, id: u64, name: &str| FakeCloudObject {
-            kind: kind.to_owned(),
-            id,
-            name: name.to_owned(),
-            labels: BTreeMap::new(),
-            state: String::new(),
-            private: Vec::new(),
-            user_data: None,
-        };
+        let thing = FakeCloudObject::named;
         let tagged = |tags: &BTreeSet<String>| {
             let tags = tags.iter().map(|tag| (tag.clone(), String::new()));
             tags.collect::<BTreeMap<_, _>>()

@@ -1,10 +1,10 @@
 //! Tags: words on droplets. They outlive their droplets, and a deleted tag is removed from all
 //! objects.
 
-use super::refusal::{DigitalOceanFields, DigitalOceanRefusal, DigitalOceanResult};
+use super::refusal::{self, DigitalOceanFields};
 use super::{FakeDigitalOcean, listing};
 use crate::account::VendorContext;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
 /// Letters, digits, colons, dashes and underscores, 255 at most.
@@ -25,22 +25,19 @@ impl FakeDigitalOcean {
         name.to_owned()
     }
 
-    fn known_tag(&self, name: &str) -> DigitalOceanResult<String> {
+    fn known_tag(&self, name: &str) -> VendorResult<String> {
         let known = self.store.tags.contains_key(name);
         known
             .then(|| name.to_owned())
-            .ok_or_else(DigitalOceanRefusal::not_found)
+            .ok_or_else(refusal::not_found)
     }
 
-    pub(super) fn list_tags(
-        &self,
-        context: &VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorResponse> {
+    pub(super) fn list_tags(&self, context: &VendorContext<'_>) -> VendorResult<VendorResponse> {
         let all = self.store.tags.keys().map(|name| self.show_tag(name));
         listing::answer(context.request, "tags", all.collect())
     }
 
-    pub(super) fn get_tag(&self, name: &str) -> DigitalOceanResult<VendorResponse> {
+    pub(super) fn get_tag(&self, name: &str) -> VendorResult<VendorResponse> {
         let shown = self.show_tag(&self.known_tag(name)?);
         Ok(VendorResponse::new(200, json!({ "tag": shown })))
     }
@@ -48,7 +45,7 @@ impl FakeDigitalOcean {
     pub(super) fn create_tag(
         &mut self,
         context: &VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let name = fields.text("name")?.to_owned();
         if !is_tag(&name) {
@@ -64,7 +61,7 @@ impl FakeDigitalOcean {
         ))
     }
 
-    pub(super) fn delete_tag(&mut self, name: &str) -> DigitalOceanResult<VendorResponse> {
+    pub(super) fn delete_tag(&mut self, name: &str) -> VendorResult<VendorResponse> {
         let name = self.known_tag(name)?;
         self.store.tags.remove(&name);
         for droplet in self.store.droplets.values_mut() {
@@ -82,7 +79,7 @@ impl FakeDigitalOcean {
         context: &VendorContext<'_>,
         name: &str,
         on: bool,
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let name = self.known_tag(name)?;
         let fields = DigitalOceanFields::read(&context.request.body)?;
         fields.given_list("resources")?;
@@ -90,7 +87,7 @@ impl FakeDigitalOcean {
             let id = one.text("resource_id")?.parse().unwrap_or_default();
             let droplet = self.store.droplets.get_mut(&id);
             let (Some(droplet), "droplet") = (droplet, one.text("resource_type")?) else {
-                return Err(DigitalOceanRefusal::not_found());
+                return Err(refusal::not_found());
             };
             if on {
                 droplet.tags.insert(name.clone())

@@ -63,7 +63,7 @@ fn a_repeated_request_makes_a_second_droplet() {
     }
     let found = project.get("/droplets?name=TWIN");
     assert_eq!(found["meta"]["total"], 2);
-    let made = project.cloud.made();
+    let made = project.cloud.account().made();
     assert_eq!(made[&("droplet".to_owned(), "twin".to_owned())], 2);
 }
 

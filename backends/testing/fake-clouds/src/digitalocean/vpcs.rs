@@ -2,11 +2,11 @@
 //! becomes it.
 
 use super::catalog::region;
-use super::refusal::{DigitalOceanFields, DigitalOceanRefusal, DigitalOceanResult};
+use super::refusal::{self, DigitalOceanFields};
 use super::store::{Vpc, of_uuid, uuid};
 use super::{FakeDigitalOcean, listing};
 use crate::account::VendorContext;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use ipnet::Ipv4Net;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
@@ -16,7 +16,7 @@ fn is_name(name: &str) -> bool {
     !name.is_empty() && name.bytes().all(inner)
 }
 
-fn description(fields: &DigitalOceanFields) -> DigitalOceanResult<Option<String>> {
+fn description(fields: &DigitalOceanFields) -> VendorResult<Option<String>> {
     let text = fields.maybe_text("description")?;
     if text.is_some_and(|text| text.chars().count() > 255) {
         return fields.wrong("description", "must not be longer than 255 characters");
@@ -25,22 +25,19 @@ fn description(fields: &DigitalOceanFields) -> DigitalOceanResult<Option<String>
 }
 
 impl FakeDigitalOcean {
-    fn vpc(&self, id: &str) -> DigitalOceanResult<&Vpc> {
+    fn vpc(&self, id: &str) -> VendorResult<&Vpc> {
         let found = of_uuid(id).and_then(|id| self.store.vpcs.get(&id));
-        found.ok_or_else(DigitalOceanRefusal::not_found)
+        found.ok_or_else(refusal::not_found)
     }
 
-    pub(super) fn list_vpcs(
-        &self,
-        context: &VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorResponse> {
+    pub(super) fn list_vpcs(&self, context: &VendorContext<'_>) -> VendorResult<VendorResponse> {
         let all = self.store.vpcs.values();
         let all = all.map(|it| (it.listed, self.show_vpc(it)));
         let all = self.account.listed(context, "vpcs", all);
         listing::answer(context.request, "vpcs", all)
     }
 
-    pub(super) fn get_vpc(&self, id: &str) -> DigitalOceanResult<VendorResponse> {
+    pub(super) fn get_vpc(&self, id: &str) -> VendorResult<VendorResponse> {
         let shown = self.show_vpc(self.vpc(id)?);
         Ok(VendorResponse::new(200, json!({ "vpc": shown })))
     }
@@ -48,7 +45,7 @@ impl FakeDigitalOcean {
     pub(super) fn create_vpc(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let name = self.vpc_name(&fields, None)?;
         let Some(region) = region(fields.text("region")?) else {
@@ -59,12 +56,11 @@ impl FakeDigitalOcean {
             None => self.free_block(),
         };
         let description = description(&fields)?.unwrap_or_default();
-        self.account.count("vpc", &name);
-        let lag = self.account.lag(context, "vpc", &name, "listed");
+        let listed = self.account.register(context, "vpc", &name);
         let vpc = Vpc {
             id: self.store.next_id(),
             made: context.now,
-            listed: context.now + lag,
+            listed,
             default: self.store.vpcs.values().all(|vpc| vpc.region != region),
             description,
             region,
@@ -76,18 +72,14 @@ impl FakeDigitalOcean {
         Ok(VendorResponse::new(201, json!({ "vpc": shown })))
     }
 
-    fn vpc_name(
-        &self,
-        fields: &DigitalOceanFields,
-        except: Option<u64>,
-    ) -> DigitalOceanResult<String> {
+    fn vpc_name(&self, fields: &DigitalOceanFields, except: Option<u64>) -> VendorResult<String> {
         let name = fields.text("name")?.to_owned();
         if !is_name(&name) {
             return fields.wrong("name", "may only have letters, digits, dashes and periods");
         }
         let mut others = self.store.vpcs.values();
         if others.any(|vpc| vpc.name == name && Some(vpc.id) != except) {
-            Err(DigitalOceanRefusal::of(
+            Err(VendorRefusal::new(
                 409,
                 "A VPC with this name already exists.",
             ))
@@ -97,7 +89,7 @@ impl FakeDigitalOcean {
     }
 
     /// Refuses invalid and overlapping ranges.
-    fn fitting(&self, fields: &DigitalOceanFields, block: Ipv4Net) -> DigitalOceanResult<Ipv4Net> {
+    fn fitting(&self, fields: &DigitalOceanFields, block: Ipv4Net) -> VendorResult<Ipv4Net> {
         let private = block.network().is_private() && block.broadcast().is_private();
         if !private || !(16..=28).contains(&block.prefix_len()) {
             return fields.wrong("ip_range", "must be private and between a /16 and a /28");
@@ -131,7 +123,7 @@ impl FakeDigitalOcean {
         context: &VendorContext<'_>,
         id: &str,
         whole: bool,
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let vpc = self.vpc(id)?;
         let (own, region) = (vpc.id, vpc.region);
@@ -163,10 +155,10 @@ impl FakeDigitalOcean {
         &mut self,
         context: &mut VendorContext<'_>,
         id: &str,
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let vpc = self.vpc(id)?;
         if vpc.default {
-            return Err(DigitalOceanRefusal::of(403, "Can not delete default VPCs"));
+            return Err(VendorRefusal::new(403, "Can not delete default VPCs"));
         }
         let (id, name, shown) = (vpc.id, vpc.name.clone(), self.show_vpc(vpc));
         if self
@@ -175,10 +167,7 @@ impl FakeDigitalOcean {
             .values()
             .any(|droplet| droplet.vpc == id)
         {
-            return Err(DigitalOceanRefusal::of(
-                409,
-                "Can not delete VPC with members",
-            ));
+            return Err(VendorRefusal::new(409, "Can not delete VPC with members"));
         }
         self.store.vpcs.remove(&id);
         self.account
@@ -190,7 +179,7 @@ impl FakeDigitalOcean {
         &self,
         context: &VendorContext<'_>,
         id: &str,
-    ) -> DigitalOceanResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let id = self.vpc(id)?.id;
         let kind = context.request.parameter("resource_type");
         let droplets = self.store.droplets.values();

@@ -3,8 +3,9 @@
 use super::objects::detach_volume;
 use super::{GROUP, INSTANCE, NETWORK, Scope, VOLUME, catalog, find, items, items_mut, not_found};
 use crate::account::{MachineShortage, VendorContext, nth_address};
-use crate::json_cloud::{JsonObject, JsonRefusal, JsonResult, JsonStore};
+use crate::json_cloud::{JsonObject, JsonStore};
 use crate::machines::{PrivateAddress, SimulatedMachine};
+use crate::wire::{VendorRefusal, VendorResult};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use ipnet::Ipv4Net;
@@ -12,12 +13,12 @@ use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
 
-fn shortage(cause: MachineShortage) -> JsonRefusal {
+fn shortage(cause: MachineShortage) -> VendorRefusal {
     match cause {
         MachineShortage::Quota => {
-            JsonRefusal::new(403, "Usage of resource 'instance' has been exceeded")
+            VendorRefusal::new(403, "Usage of resource 'instance' has been exceeded")
         }
-        MachineShortage::SoldOut(_) => JsonRefusal::new(503, "There is not enough capacity."),
+        MachineShortage::SoldOut(_) => VendorRefusal::new(503, "There is not enough capacity."),
     }
 }
 
@@ -25,7 +26,7 @@ pub(super) fn create(
     store: &mut JsonStore,
     context: &mut VendorContext<'_>,
     scope: &Scope<'_>,
-) -> JsonResult<String> {
+) -> VendorResult<String> {
     let (fields, zone, name) = (&scope.fields, scope.zone, scope.fields.name(255)?);
     let Some(type_name) = catalog::type_name(zone, &scope.reference("instance-type")?) else {
         return fields.wrong("instance-type", "is not offered in this zone");
@@ -69,14 +70,14 @@ pub(super) fn power(
     instance: &mut JsonObject,
     context: &mut VendorContext<'_>,
     verb: &str,
-) -> JsonResult<()> {
+) -> VendorResult<()> {
     let (during, after) = match (verb, instance.text("state")) {
         ("start", "stopped") | ("reboot", "running") | ("reset", "running" | "stopped") => {
             ("starting", instance.hidden["booted"].clone())
         }
         ("stop", "running") => ("stopping", json!("stopped")),
         ("start" | "reboot" | "reset" | "stop", state) => {
-            return Err(JsonRefusal::new(409, format!("The instance is {state}.")));
+            return Err(VendorRefusal::new(409, format!("The instance is {state}.")));
         }
         _ => return Err(not_found()),
     };
@@ -107,7 +108,7 @@ pub(super) fn link(
     scope: &Scope<'_>,
     id: &str,
     verb: &str,
-) -> JsonResult<()> {
+) -> VendorResult<()> {
     let kind = scope.kind;
     if (kind, verb) == (VOLUME, "detach") {
         return store.get_mut(kind, id).map(detach_volume);
@@ -116,7 +117,7 @@ pub(super) fn link(
     let mut links = items(&find(store, INSTANCE, scope.zone, &instance)?.body[&field]).to_vec();
     let volumes = volumes_gib(store, &instance).len();
     let (target, reference) = (&mut store.get_mut(kind, id)?.body, json!({"id": id}));
-    let conflict = || JsonRefusal::new(409, format!("Cannot {verb} the {kind}."));
+    let conflict = || VendorRefusal::new(409, format!("Cannot {verb} the {kind}."));
     match (kind, verb, links.contains(&reference)) {
         (VOLUME, "attach", _) if volumes >= 5 => {
             return scope.fields.wrong(INSTANCE, "has five volumes already");

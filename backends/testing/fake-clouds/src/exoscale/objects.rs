@@ -2,7 +2,8 @@
 
 use super::{DOMAIN, GROUP, INSTANCE, NETWORK, RECORD, Scope, VOLUME, items, items_mut};
 use crate::account::VendorContext;
-use crate::json_cloud::{JsonObject, JsonRefusal, JsonResult, JsonStore};
+use crate::json_cloud::{JsonObject, JsonStore};
+use crate::wire::{VendorRefusal, VendorResult};
 use ipnet::IpNet;
 use quorate_manifest::time::Time;
 use serde_json::{Value, json};
@@ -17,7 +18,7 @@ pub(super) fn create(
     store: &mut JsonStore,
     context: &mut VendorContext<'_>,
     scope: &Scope<'_>,
-) -> JsonResult<String> {
+) -> VendorResult<String> {
     let (kind, fields) = (scope.kind, &scope.fields);
     let name = fields.text(if kind == DOMAIN {
         "unicode-name"
@@ -25,7 +26,7 @@ pub(super) fn create(
         "name"
     })?;
     if matches!(kind, GROUP | DOMAIN) && store.all(kind).any(|it| it.name == name) {
-        return Err(JsonRefusal::new(409, format!("{name} already exists.")));
+        return Err(VendorRefusal::new(409, format!("{name} already exists.")));
     }
     if fields
         .maybe_text("description")?
@@ -51,7 +52,7 @@ pub(super) fn create(
     Ok(object.id.clone())
 }
 
-pub(super) fn add_rule(group: &mut JsonObject, scope: &Scope<'_>, id: &str) -> JsonResult<()> {
+pub(super) fn add_rule(group: &mut JsonObject, scope: &Scope<'_>, id: &str) -> VendorResult<()> {
     let fields = &scope.fields;
     fields.text("flow-direction")?;
     if fields.text("network")?.parse::<IpNet>().is_err() {
@@ -77,7 +78,7 @@ pub(super) fn add_rule(group: &mut JsonObject, scope: &Scope<'_>, id: &str) -> J
         .iter()
         .any(|it| traffic.iter().all(|name| it[*name] == rule[*name]))
     {
-        return Err(JsonRefusal::new(409, "The rule already exists."));
+        return Err(VendorRefusal::new(409, "The rule already exists."));
     }
     rules.push(rule);
     Ok(())
@@ -91,11 +92,11 @@ pub(super) fn detach_volume(volume: &mut JsonObject) {
 }
 
 /// The volumes of a deleted instance remain.
-pub(super) fn delete(store: &mut JsonStore, kind: &str, id: &str) -> JsonResult<()> {
+pub(super) fn delete(store: &mut JsonStore, kind: &str, id: &str) -> VendorResult<()> {
     let (field, reference) = (format!("{kind}s"), json!({"id": id}));
     let uses = |it: &JsonObject| items(&it.body[&field]).contains(&reference);
     if store.all(INSTANCE).any(uses) || store.get(kind, id)?.text("state") == "attached" {
-        return Err(JsonRefusal::new(409, format!("The {kind} is in use.")));
+        return Err(VendorRefusal::new(409, format!("The {kind} is in use.")));
     }
     store.remove(kind, id)?;
     store.objects.retain(|it| it.hidden["parent"] != id);

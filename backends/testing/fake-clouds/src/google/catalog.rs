@@ -1,6 +1,7 @@
 //! The regions, machine types and images that Google offers, a few of each, as of November 2026.
 
-use super::refusal::{GoogleRefusal, GoogleResult};
+use super::refusal;
+use crate::wire::VendorResult;
 use serde_json::{Value, json};
 
 /// Regions with the letters of their zones.
@@ -132,11 +133,11 @@ pub(super) fn machine_types(project: &str, zone: &str) -> Vec<Value> {
     offered.map(shown).collect()
 }
 
-pub(super) fn accelerator_type(zone: &str, name: &str) -> GoogleResult<Value> {
+pub(super) fn accelerator_type(zone: &str, name: &str) -> VendorResult<Value> {
     let (known, zones) = ACCELERATOR;
     if name != known || !zones.contains(&zone) {
         let path = format!("zones/{zone}/acceleratorTypes/{name}");
-        return Err(GoogleRefusal::not_found(&path));
+        return Err(refusal::not_found(&path));
     }
     Ok(json!({"kind": "compute#acceleratorType", "name": name, "maximumCardsPerInstance": 4}))
 }
@@ -148,14 +149,14 @@ fn is_build_of(image: &str, newest: &str) -> bool {
 }
 
 /// One of these by its name.
-pub(super) fn named(all: Vec<Value>, name: &str, path: &str) -> GoogleResult<Value> {
+pub(super) fn named(all: Vec<Value>, name: &str, path: &str) -> VendorResult<Value> {
     let found = all.into_iter().find(|one| one["name"] == name);
-    found.ok_or_else(|| GoogleRefusal::not_found(path))
+    found.ok_or_else(|| refusal::not_found(path))
 }
 
 /// An image by its path: `projects/debian-cloud/global/images/family/debian-12`, or as gcloud writes it,
 /// `projects/debian-cloud/zones/-/imageFamilyViews/debian-12`.
-pub(super) fn image(path: &str) -> GoogleResult<Value> {
+pub(super) fn image(path: &str) -> VendorResult<Value> {
     let parts: Vec<_> = path.trim_start_matches('/').split('/').collect();
     let is = |(project, family, name): &&(&str, &str, &str)| match parts.as_slice() {
         ["projects", of, "global", "images", "family", wanted]
@@ -166,7 +167,7 @@ pub(super) fn image(path: &str) -> GoogleResult<Value> {
         _ => false,
     };
     let found = IMAGES.iter().find(is);
-    let (project, family, newest) = found.ok_or_else(|| GoogleRefusal::not_found(path))?;
+    let (project, family, newest) = found.ok_or_else(|| refusal::not_found(path))?;
     let name = match parts.as_slice() {
         [.., "images", name] => name,
         _ => newest,

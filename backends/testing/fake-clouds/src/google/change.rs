@@ -4,11 +4,10 @@ use super::FakeGoogle;
 use super::insert::NETWORK_WORK;
 use super::networks::check_rule;
 use super::operations::NewOperation;
-use super::refusal::{GoogleFields, GoogleRefusal, GoogleResult};
+use super::refusal::{self, GoogleFields};
 use super::store::{GoogleObject, OperationEnd, fingerprint};
 use crate::account::VendorContext;
-use crate::wire::VendorResponse;
-use quorate_manifest::time::Span;
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
 impl FakeGoogle {
@@ -17,12 +16,12 @@ impl FakeGoogle {
         &self,
         context: &VendorContext<'_>,
         path: &str,
-    ) -> GoogleResult<&GoogleObject> {
+    ) -> VendorResult<&GoogleObject> {
         let object = self.store.objects.get(path);
-        let object = object.ok_or_else(|| GoogleRefusal::not_found(path))?;
+        let object = object.ok_or_else(|| refusal::not_found(path))?;
         // Firewall rules are ready at once.
         if object.busy > context.now && object.kind.one != "firewall" {
-            Err(GoogleRefusal::not_ready(path))
+            Err(refusal::not_ready(path))
         } else {
             Ok(object)
         }
@@ -32,7 +31,7 @@ impl FakeGoogle {
         &mut self,
         context: &mut VendorContext<'_>,
         path: &str,
-    ) -> GoogleResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let object = self.idle(context, path)?;
         let (id, kind) = (object.id, object.kind);
         let (link, name) = (object.body["selfLink"].clone(), object.body["name"].clone());
@@ -43,15 +42,11 @@ impl FakeGoogle {
             other.body["network"] == link || interface["subnetwork"] == link
         });
         if let Some((user, _)) = user {
-            return Err(GoogleRefusal::in_use(path, user));
+            return Err(refusal::in_use(path, user));
         }
         let linger = self.account.lag(context, kind.one, name, "linger");
         let lasts = match kind.one {
-            "instance" => {
-                let mut rng = self.account.rng(kind.one, name, "delete");
-                let slow = context.faults.slow_factor(context.now, context.target());
-                Span((self.account.profile.delete.draw(&mut rng).0 as f64 * slow) as u64)
-            }
+            "instance" => self.account.deletion_time(context, kind.one, name),
             _ => self.network_work(context),
         };
         let mut end = OperationEnd::Gone(linger);
@@ -81,7 +76,7 @@ impl FakeGoogle {
         &mut self,
         context: &VendorContext<'_>,
         path: &str,
-    ) -> GoogleResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let mut body = self.idle(context, path)?.body.clone();
         let fields = GoogleFields::read(&context.request.body)?;
         for name in [
@@ -105,12 +100,12 @@ impl FakeGoogle {
         &mut self,
         context: &VendorContext<'_>,
         path: &str,
-    ) -> GoogleResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let mut body = self.idle(context, path)?.body.clone();
         let fields = GoogleFields::read(&context.request.body)?;
         if fields.get("fingerprint") != Some(&body["tags"]["fingerprint"]) {
             let message = "Supplied fingerprint does not match current tags fingerprint.";
-            return Err(GoogleRefusal::of(412, "conditionNotMet", message));
+            return Err(VendorRefusal::coded(412, "conditionNotMet", message));
         }
         let items = json!(fields.texts("items")?);
         body["tags"] = json!({"items": items, "fingerprint": fingerprint(&items)});
@@ -123,7 +118,7 @@ impl FakeGoogle {
         path: &str,
         work: &'static str,
         body: Value,
-    ) -> GoogleResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let object = self.store.objects.get_mut(path).expect("it was found");
         object.body = body;
         let target_id = object.id;

@@ -3,10 +3,10 @@
 use super::FakeGoogle;
 use super::catalog::link;
 use super::operations::NewOperation;
-use super::refusal::{GoogleFields, GoogleRefusal, GoogleResult};
+use super::refusal::{self, GoogleFields};
 use super::store::{GoogleKind, GoogleObject, GoogleOperationError, OperationEnd, path_in};
 use crate::account::VendorContext;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
@@ -39,7 +39,7 @@ impl FakeGoogle {
         project: &str,
         place: &str,
         kind: GoogleKind,
-    ) -> GoogleResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         if let Some(response) = self.repeated(context.request) {
             return Ok(response);
         }
@@ -51,14 +51,14 @@ impl FakeGoogle {
         let path = format!("{place}/{}/{name}", kind.many);
         if self.store.objects.contains_key(&path) {
             let message = format!("The resource '{path}' already exists");
-            return Err(GoogleRefusal::of(409, "alreadyExists", message));
+            return Err(VendorRefusal::coded(409, "alreadyExists", message));
         }
         let new = match kind.one {
             "network" => self.network(context),
             "firewall" => self.firewall(context, &fields, project),
             "subnetwork" => self.subnet(context, &fields, project, place),
             "instance" => self.instance(context, &fields, project, place),
-            _ => Err(GoogleRefusal::not_found(&context.request.path)),
+            _ => Err(refusal::not_found(&context.request.path)),
         }?;
         let id = self.store.next_id();
         let operation = NewOperation {
@@ -90,12 +90,12 @@ impl FakeGoogle {
     }
 
     /// The link to an object that a request names. It must be complete.
-    pub(super) fn referred(&self, now: Time, project: &str, given: &str) -> GoogleResult<Value> {
+    pub(super) fn referred(&self, now: Time, project: &str, given: &str) -> VendorResult<Value> {
         let path = path_in(given);
         let object = self.store.objects.get(&path);
-        let object = object.ok_or_else(|| GoogleRefusal::not_found(&path))?;
+        let object = object.ok_or_else(|| refusal::not_found(&path))?;
         if object.busy > now {
-            Err(GoogleRefusal::not_ready(&path))
+            Err(refusal::not_ready(&path))
         } else {
             Ok(json!(link(project, &path)))
         }
@@ -103,8 +103,7 @@ impl FakeGoogle {
 
     /// How long the work on a network takes now.
     pub(super) fn network_work(&self, context: &mut VendorContext<'_>) -> Span {
-        let slow = context.faults.slow_factor(context.now, context.target());
-        Span((NETWORK_WORK.0 as f64 * slow) as u64)
+        context.slowed(NETWORK_WORK)
     }
 }
 

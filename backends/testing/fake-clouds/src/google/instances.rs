@@ -5,10 +5,11 @@ use super::catalog::{self, link};
 use super::insert::{Insertion, body_of};
 use super::labels;
 use super::landing_zone::check_key;
-use super::refusal::{GoogleFields, GoogleRefusal, GoogleResult};
+use super::refusal::GoogleFields;
 use super::store::{GoogleObject, GoogleOperationError, OperationEnd, fingerprint, path_in};
 use crate::account::{MachineShortage, VendorContext};
 use crate::faults::VendorFaultTarget;
+use crate::wire::{VendorRefusal, VendorResult};
 use ipnet::Ipv4Net;
 use quorate_manifest::time::Span;
 use serde_json::{Value, json};
@@ -29,7 +30,7 @@ impl FakeGoogle {
         fields: &GoogleFields,
         project: &str,
         place: &str,
-    ) -> GoogleResult<Insertion> {
+    ) -> VendorResult<Insertion> {
         let zone = last(place);
         let machine_type = last(fields.text("machineType")?);
         let mut types = catalog::machine_types(project, zone).into_iter();
@@ -108,7 +109,7 @@ impl FakeGoogle {
         project: &str,
         place: &str,
         body: &mut Value,
-    ) -> GoogleResult<()> {
+    ) -> VendorResult<()> {
         let interfaces = fields.objects("networkInterfaces")?;
         let Some(interface) = interfaces.first() else {
             return fields.wrong("networkInterfaces", "must have one entry");
@@ -133,7 +134,7 @@ impl FakeGoogle {
         let mut free = block.into_iter().flat_map(|block| block.hosts().skip(1));
         let Some(private) = free.find(|address| !taken.contains(address)) else {
             let message = format!("IP space of '{path}' is exhausted.");
-            return Err(GoogleRefusal::of(400, "ipSpaceExhausted", message));
+            return Err(VendorRefusal::coded(400, "ipSpaceExhausted", message));
         };
         let attached = &mut body["networkInterfaces"][0];
         attached["network"] = shown["network"].clone();
@@ -148,7 +149,7 @@ impl FakeGoogle {
 }
 
 /// Names the new disks of an instance, and checks their labels and keys.
-fn add_disks(project: &str, place: &str, instance: &mut Value) -> GoogleResult<()> {
+fn add_disks(project: &str, place: &str, instance: &mut Value) -> VendorResult<()> {
     let name = instance["name"].as_str().unwrap_or_default().to_owned();
     let disks = instance["disks"].as_array_mut().into_iter().flatten();
     for (index, disk) in disks.enumerate() {
@@ -170,7 +171,7 @@ fn address(instance: &GoogleObject) -> Option<Ipv4Addr> {
 }
 
 /// Checks the attached GPUs, and returns whether the instance has any GPU.
-fn check_gpus(fields: &GoogleFields, zone: &str, machine_type: &str) -> GoogleResult<bool> {
+fn check_gpus(fields: &GoogleFields, zone: &str, machine_type: &str) -> VendorResult<bool> {
     let attached = fields.objects("guestAccelerators")?;
     for gpus in &attached {
         catalog::accelerator_type(zone, last(gpus.text("acceleratorType")?))?;
@@ -184,7 +185,7 @@ fn check_gpus(fields: &GoogleFields, zone: &str, machine_type: &str) -> GoogleRe
     Ok(!attached.is_empty() || machine_type.starts_with("g2-"))
 }
 
-fn check_image(fields: &GoogleFields, project: &str) -> GoogleResult<()> {
+fn check_image(fields: &GoogleFields, project: &str) -> VendorResult<()> {
     let disks = fields.objects("disks")?;
     let first = disks.first().map(|disk| disk.object("initializeParams"));
     let Some(disk) = first.transpose()?.flatten() else {

@@ -1,11 +1,10 @@
 //! The labels of instances and disks. A disk exists only as a part of its instance.
 
 use super::FakeGoogle;
-use super::refusal::{GoogleFields, GoogleRefusal, GoogleResult};
+use super::refusal::{self, GoogleFields};
 use super::store::{fingerprint, path_in};
 use crate::account::VendorContext;
-use crate::fields::RequestFieldError;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
 /// The longest key or value of a label.
@@ -14,25 +13,25 @@ const LENGTH_MAX: usize = 63;
 /// The most labels of one object.
 const LABELS_MAX: usize = 64;
 
-pub(super) fn check(labels: &Value) -> GoogleResult<()> {
+pub(super) fn check(labels: &Value) -> VendorResult<()> {
     let inner = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "-_".contains(c);
     let is_value = |text: &str| text.len() <= LENGTH_MAX && text.chars().all(inner);
     let is_name = |text: &str| is_value(text) && text.starts_with(|c: char| c.is_ascii_lowercase());
     for (index, (name, value)) in labels.as_object().into_iter().flatten().enumerate() {
         if index >= LABELS_MAX || !is_name(name) || !value.as_str().is_some_and(is_value) {
             let why = format!("'{name}': {value} is not a valid label");
-            return Err(GoogleRefusal::invalid("labels", &why));
+            return Err(refusal::invalid("labels", &why));
         }
     }
     Ok(())
 }
 
 /// Returns the labels of a `setLabels` request, which must have the fingerprint of the `old` labels.
-fn new_labels(context: &VendorContext<'_>, old: &Value) -> GoogleResult<Value> {
+fn new_labels(context: &VendorContext<'_>, old: &Value) -> VendorResult<Value> {
     let fields = GoogleFields::read(&context.request.body)?;
     if fields.get("labelFingerprint") != Some(&fingerprint(old)) {
         let message = "Labels fingerprint either invalid or resource labels have changed";
-        return Err(GoogleRefusal::of(412, "conditionNotMet", message));
+        return Err(VendorRefusal::coded(412, "conditionNotMet", message));
     }
     let new = fields.get("labels").cloned().unwrap_or_else(|| json!({}));
     check(&new)?;
@@ -44,7 +43,7 @@ impl FakeGoogle {
         &mut self,
         context: &VendorContext<'_>,
         path: &str,
-    ) -> GoogleResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let mut body = self.idle(context, path)?.body.clone();
         body["labels"] = new_labels(context, &body["labels"])?;
         body["labelFingerprint"] = fingerprint(&body["labels"]);
@@ -52,7 +51,7 @@ impl FakeGoogle {
     }
 
     /// Returns the path of the instance that has a disk, and the disk's index there.
-    fn find_disk(&self, path: &str) -> GoogleResult<(String, usize)> {
+    fn find_disk(&self, path: &str) -> VendorResult<(String, usize)> {
         let is_wanted = |disk: &Value| {
             disk["source"]
                 .as_str()
@@ -65,10 +64,10 @@ impl FakeGoogle {
                 .position(is_wanted)?;
             Some((instance.clone(), index))
         });
-        found.ok_or_else(|| GoogleRefusal::not_found(path))
+        found.ok_or_else(|| refusal::not_found(path))
     }
 
-    pub(super) fn get_disk(&self, path: &str) -> GoogleResult<Value> {
+    pub(super) fn get_disk(&self, path: &str) -> VendorResult<Value> {
         let (instance, index) = self.find_disk(path)?;
         let attached = &self.store.objects[&instance].body["disks"][index];
         let labels = &attached["initializeParams"]["labels"];
@@ -93,7 +92,7 @@ impl FakeGoogle {
         &mut self,
         context: &VendorContext<'_>,
         path: &str,
-    ) -> GoogleResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let (instance, index) = self.find_disk(path)?;
         let mut body = self.idle(context, &instance)?.body.clone();
         let parameters = &mut body["disks"][index]["initializeParams"];

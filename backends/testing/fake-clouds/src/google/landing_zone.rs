@@ -4,13 +4,14 @@
 //! require Shielded VMs. The messages are those in users' logs; that for OS Login follows their pattern.
 
 use super::FakeGoogle;
-use super::refusal::{GoogleRefusal, GoogleResult};
+use super::refusal;
+use crate::wire::{VendorRefusal, VendorResult};
 use serde_json::{Value, json};
 
 const KEY: &str = "projects/company-keys/locations/europe-west3/keyRings/disks/cryptoKeys/company";
 
 /// Checks a disk's `diskEncryptionKey`. The key must exist in the region of the zone.
-pub(super) fn check_key(key: &Value, zone: &str) -> GoogleResult<()> {
+pub(super) fn check_key(key: &Value, zone: &str) -> VendorResult<()> {
     let Some(name) = key["kmsKeyName"].as_str() else {
         return Ok(());
     };
@@ -21,7 +22,7 @@ pub(super) fn check_key(key: &Value, zone: &str) -> GoogleResult<()> {
         "Cloud KMS error when using key {name}: Permission 'cloudkms.cryptoKeyVersions.useToEncrypt' denied \
          on resource '{name}' (or it may not exist)."
     );
-    Err(GoogleRefusal::of(400, "kmsPermissionDenied", message))
+    Err(VendorRefusal::coded(400, "kmsPermissionDenied", message))
 }
 
 impl FakeGoogle {
@@ -31,7 +32,7 @@ impl FakeGoogle {
         project: &str,
         place: &str,
         instance: &Value,
-    ) -> GoogleResult<()> {
+    ) -> VendorResult<()> {
         if !self.has_policies {
             return Ok(());
         }
@@ -64,13 +65,13 @@ impl FakeGoogle {
             let reason = " Secure Boot is not enabled in the 'shielded_instance_config' field.";
             violate("requireShieldedVm", reason);
         }
-        GoogleRefusal::violations(&violations).map_or(Ok(()), Err)
+        refusal::violations(&violations).map_or(Ok(()), Err)
     }
 
     /// Responds to `getEffectivePolicy` of the Organization Policy API.
-    pub(super) fn effective_policy(&self, project: &str, method: &str) -> GoogleResult<Value> {
+    pub(super) fn effective_policy(&self, project: &str, method: &str) -> VendorResult<Value> {
         let constraint = method.strip_suffix(":getEffectivePolicy");
-        let constraint = constraint.ok_or_else(|| GoogleRefusal::not_found(method))?;
+        let constraint = constraint.ok_or_else(|| refusal::not_found(method))?;
         let rule = match constraint {
             "compute.requireOsLogin" | "compute.requireShieldedVm" => {
                 json!({"enforce": self.has_policies})
@@ -79,7 +80,7 @@ impl FakeGoogle {
             "compute.vmExternalIpAccess" | "gcp.restrictNonCmekServices" => {
                 json!({"allowAll": true})
             }
-            _ => return Err(GoogleRefusal::not_found(constraint)),
+            _ => return Err(refusal::not_found(constraint)),
         };
         let name = format!("projects/{project}/policies/{constraint}");
         Ok(json!({"name": name, "spec": {"rules": [rule]}}))

@@ -1,14 +1,13 @@
 //! Lists: with filters, in pages, and of all places at once.
 
-use super::refusal::{GoogleRefusal, GoogleResult};
-use crate::wire::{VendorRequest, VendorResponse};
+use crate::wire::{VendorRefusal, VendorRequest, VendorResponse, VendorResult};
 use serde_json::{Map, Value, json};
 
 /// Default and largest page size.
 const PER_PAGE: usize = 500;
 
 /// One term of a filter: `name = "a"` or `labels.owner:*`.
-fn fits(term: &str, entry: &Value) -> GoogleResult<bool> {
+fn fits(term: &str, entry: &Value) -> VendorResult<bool> {
     let field = |name: &str| {
         let path = name.trim().replace('.', "/");
         entry.pointer(&format!("/{path}")).and_then(Value::as_str)
@@ -20,13 +19,13 @@ fn fits(term: &str, entry: &Value) -> GoogleResult<bool> {
         Some((name, value)) => Ok(field(name) == Some(value.trim().trim_matches('"'))),
         None => {
             let message = format!("Invalid value for field 'filter': '{term}'.");
-            Err(GoogleRefusal::of(400, "invalid", message))
+            Err(VendorRefusal::coded(400, "invalid", message))
         }
     }
 }
 
 /// Whether an entry fits all terms, each of which may be in parentheses.
-fn passes(filter: &str, entry: &Value) -> GoogleResult<bool> {
+fn passes(filter: &str, entry: &Value) -> VendorResult<bool> {
     let terms = filter.split([')', '(']).map(str::trim);
     for term in terms.filter(|term| !term.is_empty()) {
         if !fits(term, entry)? {
@@ -37,7 +36,7 @@ fn passes(filter: &str, entry: &Value) -> GoogleResult<bool> {
 }
 
 /// The entries on the wanted page, and the token of the next one.
-fn page(request: &VendorRequest, all: Vec<Value>) -> GoogleResult<(Vec<Value>, Option<String>)> {
+fn page(request: &VendorRequest, all: Vec<Value>) -> VendorResult<(Vec<Value>, Option<String>)> {
     let filter = request.parameter("filter").unwrap_or_default();
     let mut shown = Vec::new();
     for entry in all {
@@ -50,7 +49,7 @@ fn page(request: &VendorRequest, all: Vec<Value>) -> GoogleResult<(Vec<Value>, O
         Some(Ok(number)) => Ok(Some(number)),
         Some(Err(_)) => {
             let message = format!("Invalid value for field '{name}'.");
-            Err(GoogleRefusal::of(400, "invalid", message))
+            Err(VendorRefusal::coded(400, "invalid", message))
         }
     };
     let per_page = number("maxResults")?.unwrap_or(PER_PAGE).clamp(1, PER_PAGE);
@@ -62,7 +61,7 @@ fn page(request: &VendorRequest, all: Vec<Value>) -> GoogleResult<(Vec<Value>, O
 }
 
 /// Answers a list. An empty one has no entries at all.
-pub(super) fn list(request: &VendorRequest, all: Vec<Value>) -> GoogleResult<VendorResponse> {
+pub(super) fn list(request: &VendorRequest, all: Vec<Value>) -> VendorResult<VendorResponse> {
     let (shown, token) = page(request, all)?;
     let mut body = json!({"kind": "compute#list", "selfLink": request.path});
     if !shown.is_empty() {
@@ -79,7 +78,7 @@ pub(super) fn aggregated(
     request: &VendorRequest,
     many: &str,
     all: Vec<Value>,
-) -> GoogleResult<VendorResponse> {
+) -> VendorResult<VendorResponse> {
     let (shown, token) = page(request, all)?;
     let nothing = json!({"code": "NO_RESULTS_ON_PAGE", "message": "There are no results."});
     let mut places = Map::from_iter([("global".to_owned(), json!({ "warning": nothing }))]);

@@ -3,15 +3,16 @@
 use super::FakeGoogle;
 use super::catalog::link;
 use super::insert::{Insertion, body_of};
-use super::refusal::{GoogleFields, GoogleResult};
+use super::refusal::GoogleFields;
 use super::store::{GoogleObject, HOST_PROJECT, OperationEnd};
 use crate::account::VendorContext;
 use crate::fields::is_port_range;
+use crate::wire::VendorResult;
 use ipnet::{IpNet, Ipv4Net};
 use serde_json::{Value, json};
 
 impl FakeGoogle {
-    pub(super) fn network(&self, context: &mut VendorContext<'_>) -> GoogleResult<Insertion> {
+    pub(super) fn network(&self, context: &mut VendorContext<'_>) -> VendorResult<Insertion> {
         Ok(Insertion {
             body: body_of(context),
             lasts: self.network_work(context),
@@ -27,7 +28,7 @@ impl FakeGoogle {
         fields: &GoogleFields,
         project: &str,
         place: &str,
-    ) -> GoogleResult<Insertion> {
+    ) -> VendorResult<Insertion> {
         let mut new = self.network(context)?;
         let network = self.referred(context.now, project, fields.text("network")?)?;
         let block = fields.block("ipCidrRange")?;
@@ -54,7 +55,7 @@ impl FakeGoogle {
         context: &mut VendorContext<'_>,
         fields: &GoogleFields,
         project: &str,
-    ) -> GoogleResult<Insertion> {
+    ) -> VendorResult<Insertion> {
         let mut new = self.network(context)?;
         let network = fields.maybe_text("network")?;
         let network = network.unwrap_or("global/networks/default");
@@ -89,7 +90,7 @@ impl FakeGoogle {
 }
 
 /// A rule allows or denies something, from sources of one family.
-pub(super) fn check_rule(fields: &GoogleFields) -> GoogleResult<()> {
+pub(super) fn check_rule(fields: &GoogleFields) -> VendorResult<()> {
     let parts = [fields.objects("allowed")?, fields.objects("denied")?];
     let parts: Vec<_> = parts.into_iter().flatten().collect();
     if parts.is_empty() {

@@ -2,10 +2,10 @@
 
 use super::FakeGoogle;
 use super::catalog::link;
-use super::refusal::{GoogleRefusal, GoogleResult};
+use super::refusal;
 use super::store::{ACCESS_CONFIG, GoogleOperation, GoogleOperationError, OperationEnd};
 use crate::account::VendorContext;
-use crate::wire::{VendorRequest, VendorResponse};
+use crate::wire::{VendorRequest, VendorResponse, VendorResult};
 use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
@@ -104,15 +104,15 @@ impl FakeGoogle {
         found.map_or(Span::ZERO, |it| it.ends.since(now).min(WAIT_MAX))
     }
 
-    fn operation(&self, path: &str) -> GoogleResult<&GoogleOperation> {
+    fn operation(&self, path: &str) -> VendorResult<&GoogleOperation> {
         let id = path
             .rsplit_once("/operation-")
             .and_then(|(_, id)| id.parse().ok());
         let found = id.and_then(|id: u64| self.store.operations.get(&id));
-        found.ok_or_else(|| GoogleRefusal::not_found(path))
+        found.ok_or_else(|| refusal::not_found(path))
     }
 
-    pub(super) fn get_operation(&self, request: &VendorRequest) -> GoogleResult<VendorResponse> {
+    pub(super) fn get_operation(&self, request: &VendorRequest) -> VendorResult<VendorResponse> {
         let path = request.path.trim_end_matches("/wait");
         let id = self.operation(path)?.id;
         Ok(self.answer_operation(request, id))

@@ -4,11 +4,11 @@
 use super::FakeGoogle;
 use super::instances::{SHORTAGE, last};
 use super::operations::NewOperation;
-use super::refusal::{GoogleRefusal, GoogleResult};
+use super::refusal;
 use super::store::{ACCESS_CONFIG, GoogleOperationError, OperationEnd};
 use crate::account::VendorContext;
 use crate::faults::VendorFaultTarget;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorResponse, VendorResult};
 use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
@@ -23,9 +23,9 @@ impl FakeGoogle {
         context: &mut VendorContext<'_>,
         path: &str,
         method: &str,
-    ) -> GoogleResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let work = METHODS.into_iter().find(|known| *known == method);
-        let work = work.ok_or_else(|| GoogleRefusal::not_found(&context.request.path))?;
+        let work = work.ok_or_else(|| refusal::not_found(&context.request.path))?;
         if let Some(response) = self.repeated(context.request) {
             return Ok(response);
         }
@@ -55,7 +55,7 @@ impl FakeGoogle {
                     Err(error) => (operation.lasts, operation.error) = (SHORTAGE, Some(error)),
                 }
             }
-            (_, _) => return Err(GoogleRefusal::not_ready(path)),
+            (_, _) => return Err(refusal::not_ready(path)),
         }
         self.store.objects.get_mut(path).expect("it was found").body = body;
         Ok(self.begin(context, operation))

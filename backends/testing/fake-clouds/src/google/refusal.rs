@@ -1,79 +1,76 @@
 //! Google's error answers: a status, a message, and a reason for programs.
 
-use crate::fields::RequestFieldError;
-use crate::wire::VendorResponse;
-use serde_json::json;
+use crate::account::DeniedRequest;
+use crate::fields::{FieldErrors, RequestFields};
+use crate::wire::{VendorRefusal, VendorResponse};
+use serde_json::{Value, json};
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct GoogleRefusal {
-    status: u16,
-    reason: String,
-    message: String,
-    /// The messages of further errors with the same reason.
-    further: Vec<String>,
+pub(super) type GoogleFields = RequestFields<GoogleFieldErrors>;
+
+pub(super) enum GoogleFieldErrors {}
+
+impl FieldErrors for GoogleFieldErrors {
+    fn malformed() -> VendorRefusal {
+        VendorRefusal::coded(400, "parseError", "Parse Error")
+    }
+
+    fn invalid(field: &str, why: &str) -> VendorRefusal {
+        invalid(field, why)
+    }
 }
 
-pub(super) type GoogleResult<T> = Result<T, GoogleRefusal>;
+pub(super) fn invalid(field: &str, why: &str) -> VendorRefusal {
+    let message = format!("Invalid value for field 'resource.{field}': {why}");
+    VendorRefusal::coded(400, "invalid", message)
+}
 
-pub(super) type GoogleFields = crate::fields::RequestFields<GoogleRefusal>;
+/// Reports violated constraints of organization policies; `None` if there is no violation.
+pub(super) fn violations(messages: &[String]) -> Option<VendorRefusal> {
+    let (first, further) = messages.split_first()?;
+    Some(VendorRefusal::coded(412, "conditionNotMet", first).with_details(json!(further)))
+}
 
-impl GoogleRefusal {
-    pub(super) fn of(status: u16, reason: &str, message: impl Into<String>) -> Self {
-        Self {
-            status,
-            reason: reason.to_owned(),
-            message: message.into(),
-            further: Vec::new(),
+pub(super) fn not_found(path: &str) -> VendorRefusal {
+    let path = path.trim_start_matches('/');
+    let message = format!("The resource '{path}' was not found");
+    VendorRefusal::coded(404, "notFound", message)
+}
+
+pub(super) fn not_ready(path: &str) -> VendorRefusal {
+    let message = format!("The resource '{path}' is not ready");
+    VendorRefusal::coded(400, "resourceNotReady", message)
+}
+
+pub(super) fn in_use(path: &str, by: &str) -> VendorRefusal {
+    let message = format!("The resource '{path}' is already being used by '{by}'");
+    VendorRefusal::coded(400, "resourceInUseByAnotherResource", message)
+}
+
+pub(super) fn denied(cause: DeniedRequest) -> VendorRefusal {
+    match cause {
+        DeniedRequest::MissingToken | DeniedRequest::WrongToken => {
+            let message = "Request had invalid authentication credentials.";
+            VendorRefusal::coded(401, "authError", message)
+        }
+        DeniedRequest::RateLimited(_) => {
+            let message =
+                "Quota exceeded for quota metric 'Queries' and limit 'Queries per minute'.";
+            VendorRefusal::coded(403, "rateLimitExceeded", message)
+        }
+        DeniedRequest::Failed(status, reason) => {
+            VendorRefusal::new(status, "Backend Error").with_code(reason)
         }
     }
-
-    /// Reports violated constraints of organization policies; `None` if there is no violation.
-    pub(super) fn violations(messages: &[String]) -> Option<Self> {
-        let (first, further) = messages.split_first()?;
-        Some(Self {
-            further: further.to_vec(),
-            ..Self::of(412, "conditionNotMet", first)
-        })
-    }
-
-    pub(super) fn not_found(path: &str) -> Self {
-        let path = path.trim_start_matches('/');
-        let message = format!("The resource '{path}' was not found");
-        Self::of(404, "notFound", message)
-    }
-
-    pub(super) fn not_ready(path: &str) -> Self {
-        let message = format!("The resource '{path}' is not ready");
-        Self::of(400, "resourceNotReady", message)
-    }
-
-    pub(super) fn in_use(path: &str, by: &str) -> Self {
-        let message = format!("The resource '{path}' is already being used by '{by}'");
-        Self::of(400, "resourceInUseByAnotherResource", message)
-    }
-
-    /// A failure of the API itself.
-    pub(super) fn failure(status: u16, reason: Option<&str>) -> Self {
-        Self::of(status, reason.unwrap_or("backendError"), "Backend Error")
-    }
-
-    pub(super) fn answer(self) -> VendorResponse {
-        let messages = std::iter::once(&self.message).chain(&self.further);
-        let errors =
-            messages.map(|it| json!({"message": it, "domain": "global", "reason": self.reason}));
-        let errors: Vec<_> = errors.collect();
-        let body = json!({"code": self.status, "message": self.message, "errors": errors});
-        VendorResponse::new(self.status, json!({ "error": body }))
-    }
 }
 
-impl RequestFieldError for GoogleRefusal {
-    fn malformed() -> Self {
-        Self::of(400, "parseError", "Parse Error")
-    }
-
-    fn invalid(field: &str, why: &str) -> Self {
-        let message = format!("Invalid value for field 'resource.{field}': {why}");
-        Self::of(400, "invalid", message)
-    }
+/// The refusal's details are the messages of further errors with the same reason.
+pub(super) fn response(refusal: VendorRefusal) -> VendorResponse {
+    let reason = refusal.code.as_deref().unwrap_or("backendError");
+    let first = json!(refusal.message);
+    let further = refusal.details.as_deref().and_then(Value::as_array);
+    let messages = std::iter::once(&first).chain(further.into_iter().flatten());
+    let errors = messages.map(|it| json!({"message": it, "domain": "global", "reason": reason}));
+    let errors: Vec<_> = errors.collect();
+    let body = json!({"code": refusal.status, "message": first, "errors": errors});
+    VendorResponse::new(refusal.status, json!({ "error": body }))
 }

@@ -1,10 +1,10 @@
 //! Maps methods and paths to the functions that carry them out.
 
-use super::refusal::{GoogleRefusal, GoogleResult};
+use super::refusal;
 use super::store::{GoogleKind, GoogleObject, HOST_PATH, HOST_PROJECT, KINDS};
 use super::{FakeGoogle, catalog, listing};
 use crate::account::VendorContext;
-use crate::wire::{VendorRequest, VendorResponse};
+use crate::wire::{VendorRequest, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
 fn kind_of(many: &str, places: &str) -> Option<GoogleKind> {
@@ -12,7 +12,7 @@ fn kind_of(many: &str, places: &str) -> Option<GoogleKind> {
     all.find(|kind| kind.many == many && kind.places == places)
 }
 
-fn answer(body: Value) -> GoogleResult<VendorResponse> {
+fn answer(body: Value) -> VendorResult<VendorResponse> {
     Ok(VendorResponse::new(200, body))
 }
 
@@ -20,7 +20,7 @@ impl FakeGoogle {
     pub(super) fn route(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> GoogleResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let request = context.request;
         let path = request.path.as_str();
         let parts: Vec<&str> = path.split('/').skip(1).collect();
@@ -28,7 +28,7 @@ impl FakeGoogle {
             return answer(self.effective_policy(project, method)?);
         }
         let ["projects", project, rest @ ..] = parts.as_slice() else {
-            return Err(GoogleRefusal::not_found(path));
+            return Err(refusal::not_found(path));
         };
         match (request.method.as_str(), rest) {
             ("GET", []) => answer(self.project(project)),
@@ -59,7 +59,7 @@ impl FakeGoogle {
             }
             ("GET", ["aggregated", many]) => {
                 let kind = KINDS.iter().find(|kind| kind.many == *many);
-                let kind = kind.ok_or_else(|| GoogleRefusal::not_found(path))?;
+                let kind = kind.ok_or_else(|| refusal::not_found(path))?;
                 listing::aggregated(request, many, self.shown(context, *kind, ""))
             }
             ("GET", [.., "operations", _]) | ("POST", [.., "operations", _, "wait"]) => {
@@ -78,7 +78,7 @@ impl FakeGoogle {
                 let place = format!("/{places}/{place}");
                 self.on_objects(context, project, places, &place, rest)
             }
-            (_, _) => Err(GoogleRefusal::not_found(path)),
+            (_, _) => Err(refusal::not_found(path)),
         }
     }
 
@@ -104,9 +104,9 @@ impl FakeGoogle {
         places: &str,
         place: &str,
         rest: &[&str],
-    ) -> GoogleResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let request = context.request;
-        let missing = || GoogleRefusal::not_found(&request.path);
+        let missing = || refusal::not_found(&request.path);
         let prefix = if project == HOST_PROJECT {
             HOST_PATH
         } else {

@@ -1,10 +1,9 @@
 //! Actions: what takes time, and what it changes at its end.
 
-use super::refusal::{HetznerRefusal, HetznerResult};
+use super::refusal;
 use super::store::{ActionSubject, HetznerAction, HetznerEffect, HetznerEvent, HetznerStatus};
 use super::{FakeHetzner, VendorContext, listing};
-use crate::fields::RequestFieldError;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
@@ -53,8 +52,7 @@ impl FakeHetzner {
         on: &[ActionSubject],
         effect: HetznerEffect,
     ) -> u64 {
-        let slow = context.faults.slow_factor(context.now, context.target());
-        let lasts = Span((Span::from_secs(1).0 as f64 * slow) as u64);
+        let lasts = context.slowed(Span::from_secs(1));
         self.begin(context.now, command, on, lasts, effect)
     }
 
@@ -138,9 +136,9 @@ impl FakeHetzner {
     }
 
     /// Refuses a request while the server is locked.
-    pub(super) fn unlocked(&self, server: u64) -> HetznerResult<()> {
+    pub(super) fn unlocked(&self, server: u64) -> VendorResult<()> {
         if self.locked(("server", server)) {
-            Err(HetznerRefusal::locked("server"))
+            Err(refusal::locked("server"))
         } else {
             Ok(())
         }
@@ -183,27 +181,27 @@ impl FakeHetzner {
         context: &VendorContext<'_>,
         id: u64,
         on: Option<ActionSubject>,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let found = self.store.actions.get(&id);
         match found.filter(|action| on.is_none_or(|on| action.on.contains(&on))) {
             Some(_) => Ok(VendorResponse::new(
                 200,
                 json!({"action": self.show_action(context.now, id)}),
             )),
-            None => Err(HetznerRefusal::not_found("action", id)),
+            None => Err(refusal::not_found("action", id)),
         }
     }
 
     /// `GET /actions?id=1&id=2`: ids that do not exist are left out.
-    pub(super) fn get_actions(&self, context: &VendorContext<'_>) -> HetznerResult<VendorResponse> {
+    pub(super) fn get_actions(&self, context: &VendorContext<'_>) -> VendorResult<VendorResponse> {
         let ids = context.request.parameters("id").map(str::parse::<u64>);
         let Ok(ids) = ids.collect::<Result<Vec<_>, _>>() else {
-            return Err(HetznerRefusal::invalid("id", "must be an integer"));
+            return Err(refusal::invalid("id", "must be an integer"));
         };
         if ids.is_empty() {
             // The vendor removed the list of all actions on 2025-01-30.
             let why = "listing all actions is no longer possible";
-            return Err(HetznerRefusal::new(410, "deprecated_api_endpoint", why));
+            return Err(VendorRefusal::coded(410, "deprecated_api_endpoint", why));
         }
         let there = ids
             .into_iter()
@@ -218,7 +216,7 @@ impl FakeHetzner {
         context: &VendorContext<'_>,
         kind: &str,
         id: Option<u64>,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let about = |action: &&HetznerAction| {
             let mut on = action.on.iter();
             on.any(|(k, of)| *k == kind && id.is_none_or(|id| id == *of))

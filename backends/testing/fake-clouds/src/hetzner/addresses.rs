@@ -1,9 +1,10 @@
 //! The addresses of servers in private networks.
 
 use super::catalog::HetznerLocation;
-use super::refusal::{HetznerFields, HetznerRefusal, HetznerResult};
+use super::refusal::{self, HetznerFields};
 use super::store::{HetznerAttachment, HetznerEffect, HetznerNetwork};
 use super::{FakeHetzner, VendorContext};
+use crate::wire::{VendorRefusal, VendorResult};
 use ipnet::Ipv4Net;
 use std::net::Ipv4Addr;
 
@@ -20,15 +21,15 @@ impl FakeHetzner {
         address: Option<Ipv4Addr>,
         within: Option<Ipv4Net>,
         nets: &[HetznerAttachment],
-    ) -> HetznerResult<HetznerAttachment> {
-        let refused = |code, why| Err(HetznerRefusal::new(422, code, why));
+    ) -> VendorResult<HetznerAttachment> {
+        let refused = |code, why| Err(VendorRefusal::coded(422, code, why));
         let into = self.network(network)?;
         if nets.iter().any(|net| net.network == network) {
             let why = "the server is already attached to the network";
             return refused("server_already_attached", why);
         }
         if nets.len() >= NETWORKS {
-            return Err(HetznerRefusal::too_many("network_attachment"));
+            return Err(refusal::too_many("network_attachment"));
         }
         for net in nets {
             let other = self.network(net.network)?.block;
@@ -78,7 +79,7 @@ impl FakeHetzner {
         context: &mut VendorContext<'_>,
         id: u64,
         fields: &HetznerFields,
-    ) -> HetznerResult<u64> {
+    ) -> VendorResult<u64> {
         let network = fields.number("network")?;
         let server = &self.store.servers[&id];
         let (address, within) = (fields.maybe_address("ip")?, fields.maybe_block("ip_range")?);
@@ -89,7 +90,7 @@ impl FakeHetzner {
             };
             if !self.is_free(self.network(network)?, alias) || alias == place.address {
                 let why = "the IP is not available";
-                return Err(HetznerRefusal::new(422, "ip_not_available", why));
+                return Err(VendorRefusal::coded(422, "ip_not_available", why));
             }
             place.aliases.push(alias);
         }
@@ -108,11 +109,11 @@ impl FakeHetzner {
         context: &mut VendorContext<'_>,
         id: u64,
         fields: &HetznerFields,
-    ) -> HetznerResult<u64> {
+    ) -> VendorResult<u64> {
         let network = fields.number("network")?;
         let nets = &self.store.servers[&id].nets;
         if !nets.iter().any(|net| net.network == network) {
-            return Err(HetznerRefusal::not_found("network", network));
+            return Err(refusal::not_found("network", network));
         }
         let on = [("server", id), ("network", network)];
         let effect = HetznerEffect::Detached {

@@ -4,13 +4,15 @@ use super::catalog::{HetznerLocation, IMAGES, LOCATIONS, SERVER_TYPES, ServerIma
 use super::labels::{self, HetznerLabels};
 use super::primary_ips::PrimaryIpChoice;
 use super::reference::{chosen, names};
-use super::refusal::{HetznerFields, HetznerRefusal, HetznerResult};
+use super::refusal::{self, HetznerFields};
 use super::servers::is_host_name;
-use super::store::{FirewallScope, HetznerAttachment, HetznerEffect, HetznerServer, HetznerStatus};
+use super::store::{
+    FirewallScope, HetznerAttachment, HetznerEffect, HetznerKind, HetznerServer, HetznerStatus,
+};
 use super::{FakeHetzner, VendorContext};
 use crate::account::MachineShortage;
 use crate::faults::VendorFaultTarget;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use quorate_manifest::time::Span;
 use serde_json::json;
 
@@ -42,7 +44,7 @@ impl FakeHetzner {
     pub(super) fn create_server(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let order = self.order(context, &fields)?;
         self.check_availability(context, &order)?;
@@ -62,13 +64,12 @@ impl FakeHetzner {
         &self,
         context: &VendorContext<'_>,
         fields: &HetznerFields,
-    ) -> HetznerResult<ServerOrder> {
+    ) -> VendorResult<ServerOrder> {
         let name = fields.text("name")?.to_owned();
         if !is_host_name(&name) {
             return fields.wrong("name", "must be a valid hostname");
         }
-        let all = self.store.servers.values().map(|it| &it.base);
-        self.unused(all, &name, "server", None)?;
+        self.unused(HetznerKind::Server, &name, None)?;
         let kind = chosen(fields, "server_type", SERVER_TYPES.iter(), |it| {
             (it.id, it.name)
         })?;
@@ -117,12 +118,12 @@ impl FakeHetzner {
         })
     }
 
-    fn wanted_group(&self, fields: &HetznerFields) -> HetznerResult<Option<u64>> {
+    fn wanted_group(&self, fields: &HetznerFields) -> VendorResult<Option<u64>> {
         let Some(id) = fields.maybe_number("placement_group")? else {
             return Ok(None);
         };
         if !self.store.groups.contains_key(&id) {
-            return Err(HetznerRefusal::not_found("placement_group", id));
+            return Err(refusal::not_found("placement_group", id));
         }
         let members = self
             .store
@@ -131,25 +132,25 @@ impl FakeHetzner {
             .filter(|it| it.group == Some(id));
         if members.count() >= GROUP_SERVERS {
             let why = "the placement group is full";
-            return Err(HetznerRefusal::new(422, "placement_error", why));
+            return Err(VendorRefusal::coded(422, "placement_error", why));
         }
         Ok(Some(id))
     }
 
-    fn wanted_firewalls(&self, fields: &HetznerFields) -> HetznerResult<Vec<u64>> {
+    fn wanted_firewalls(&self, fields: &HetznerFields) -> VendorResult<Vec<u64>> {
         let each = fields.objects("firewalls")?.into_iter().map(|one| {
             let id = one.number("firewall")?;
             if self.store.firewalls.contains_key(&id) {
                 Ok(id)
             } else {
-                Err(HetznerRefusal::not_found("firewall", id))
+                Err(refusal::not_found("firewall", id))
             }
         });
         each.collect()
     }
 
     /// Whether the request names ssh keys. All of them must exist.
-    fn wanted_keys(&self, fields: &HetznerFields) -> HetznerResult<bool> {
+    fn wanted_keys(&self, fields: &HetznerFields) -> VendorResult<bool> {
         let wanted = fields.list("ssh_keys")?;
         for one in wanted {
             let found = self
@@ -158,7 +159,7 @@ impl FakeHetzner {
                 .values()
                 .any(|key| names(one, key.base.id, &key.base.name));
             if !found {
-                return Err(HetznerRefusal::not_found("ssh_key", one));
+                return Err(refusal::not_found("ssh_key", one));
             }
         }
         Ok(!wanted.is_empty())
@@ -169,7 +170,7 @@ impl FakeHetzner {
         &mut self,
         context: &mut VendorContext<'_>,
         order: &ServerOrder,
-    ) -> HetznerResult<()> {
+    ) -> VendorResult<()> {
         let have = self.store.servers.len() as u32;
         let target = VendorFaultTarget {
             region: order.location.name,
@@ -178,18 +179,18 @@ impl FakeHetzner {
         };
         match self.account.shortage(context, target, have) {
             None => Ok(()),
-            Some(MachineShortage::Quota) => Err(HetznerRefusal::too_many("server")),
+            Some(MachineShortage::Quota) => Err(refusal::too_many("server")),
             Some(MachineShortage::SoldOut(Some(code))) if code == "placement_error" => {
-                Err(HetznerRefusal::new(422, &code, "error during placement"))
+                Err(VendorRefusal::coded(422, &code, "error during placement"))
             }
             // Hetzner has no code for this: only the message differs.
             Some(MachineShortage::SoldOut(Some(code))) if code == "location_disabled" => Err(
-                HetznerRefusal::new(412, "resource_unavailable", "server location disabled"),
+                VendorRefusal::coded(412, "resource_unavailable", "server location disabled"),
             ),
             Some(MachineShortage::SoldOut(code)) => {
                 let code = code.as_deref().unwrap_or("resource_unavailable");
                 let why = "the requested resource is currently unavailable";
-                Err(HetznerRefusal::new(412, code, why))
+                Err(VendorRefusal::coded(412, code, why))
             }
         }
     }
@@ -199,7 +200,7 @@ impl FakeHetzner {
         &mut self,
         context: &mut VendorContext<'_>,
         order: &ServerOrder,
-    ) -> HetznerResult<u64> {
+    ) -> VendorResult<u64> {
         let mut nets: Vec<HetznerAttachment> = Vec::new();
         for network in &order.networks {
             let place = self.place_in(*network, order.location, None, None, &nets)?;

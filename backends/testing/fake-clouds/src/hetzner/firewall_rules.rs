@@ -1,7 +1,8 @@
 //! Validates the rules of a firewall.
 
-use super::refusal::{HetznerFields, HetznerResult};
+use super::refusal::HetznerFields;
 use crate::fields::is_port_range;
+use crate::wire::VendorResult;
 use ipnet::IpNet;
 use serde_json::{Value, json};
 
@@ -10,7 +11,7 @@ const RULES: usize = 50;
 const BLOCKS: usize = 100;
 
 /// Reads rules into the form in which answers show them.
-pub(super) fn rules(fields: &HetznerFields) -> HetznerResult<Vec<Value>> {
+pub(super) fn rules(fields: &HetznerFields) -> VendorResult<Vec<Value>> {
     let all = fields.objects("rules")?;
     if all.len() > RULES {
         return fields.wrong("rules", "must not be more than 50");
@@ -18,7 +19,7 @@ pub(super) fn rules(fields: &HetznerFields) -> HetznerResult<Vec<Value>> {
     all.iter().map(rule).collect()
 }
 
-fn rule(fields: &HetznerFields) -> HetznerResult<Value> {
+fn rule(fields: &HetznerFields) -> VendorResult<Value> {
     let direction = fields.text("direction")?;
     let (own, other) = match direction {
         "in" => ("source_ips", "destination_ips"),
@@ -56,7 +57,7 @@ fn rule(fields: &HetznerFields) -> HetznerResult<Value> {
     Ok(shown)
 }
 
-fn blocks(fields: &HetznerFields, name: &str) -> HetznerResult<Vec<String>> {
+fn blocks(fields: &HetznerFields, name: &str) -> VendorResult<Vec<String>> {
     let all = fields.texts(name)?;
     if all.is_empty() || all.len() > BLOCKS {
         return fields.wrong(name, "must hold 1 to 100 blocks");

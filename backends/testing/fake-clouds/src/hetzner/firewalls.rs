@@ -2,11 +2,10 @@
 
 use super::firewall_rules::rules;
 use super::labels::{self, HetznerSelector};
-use super::refusal::{HetznerFields, HetznerRefusal, HetznerResult};
-use super::route::no_such_method;
-use super::store::{FirewallScope, HetznerEffect, HetznerFirewall, HetznerServer};
-use super::{FakeHetzner, VendorContext, listing};
-use crate::wire::VendorResponse;
+use super::refusal::{self, HetznerFields};
+use super::store::{FirewallScope, HetznerEffect, HetznerFirewall, HetznerKind, HetznerServer};
+use super::{FakeHetzner, VendorContext};
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
 /// Maximum number of firewalls per server (Hetzner docs, "Firewalls: limits").
@@ -25,9 +24,9 @@ impl FirewallScope {
 }
 
 impl FakeHetzner {
-    fn firewall(&self, id: u64) -> HetznerResult<&HetznerFirewall> {
+    fn firewall(&self, id: u64) -> VendorResult<&HetznerFirewall> {
         let found = self.store.firewalls.get(&id);
-        found.ok_or_else(|| HetznerRefusal::not_found("firewall", id))
+        found.ok_or_else(|| refusal::not_found("firewall", id))
     }
 
     fn firewall_mut(&mut self, id: u64) -> &mut HetznerFirewall {
@@ -35,25 +34,10 @@ impl FakeHetzner {
         found.expect("it was found before")
     }
 
-    pub(super) fn list_firewalls(
-        &self,
-        context: &VendorContext<'_>,
-    ) -> HetznerResult<VendorResponse> {
-        let all = self.store.firewalls.values();
-        let all = all.map(|it| (it.base.listed, self.show_firewall(it)));
-        let all = self.account.listed(context, "firewalls", all);
-        listing::answer(context.request, "firewalls", &["name"], all)
-    }
-
-    pub(super) fn get_firewall(&self, id: u64) -> HetznerResult<VendorResponse> {
-        let shown = self.show_firewall(self.firewall(id)?);
-        Ok(VendorResponse::new(200, json!({"firewall": shown})))
-    }
-
     pub(super) fn create_firewall(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let name = fields.name(128)?;
         let rules = rules(&fields)?;
@@ -62,12 +46,11 @@ impl FakeHetzner {
         for (at, one) in applied.iter().enumerate() {
             if applied[..at].contains(one) {
                 let why = "the server was added more than once";
-                return Err(HetznerRefusal::new(422, "server_already_added", why));
+                return Err(VendorRefusal::coded(422, "server_already_added", why));
             }
             self.check_firewall_limit(one)?;
         }
-        let all = self.store.firewalls.values().map(|it| &it.base);
-        self.unused(all, &name, "firewall", None)?;
+        self.unused(HetznerKind::Firewall, &name, None)?;
         let base = self.base(context, "firewall", name, labels);
         let id = base.id;
         let firewall = HetznerFirewall {
@@ -90,35 +73,17 @@ impl FakeHetzner {
         Ok(VendorResponse::new(201, body))
     }
 
-    pub(super) fn update_firewall(
-        &mut self,
-        context: &VendorContext<'_>,
-        id: u64,
-    ) -> HetznerResult<VendorResponse> {
-        let fields = HetznerFields::read(&context.request.body)?;
-        let (name, labels) = Self::renamed(&fields, &self.firewall(id)?.base)?;
-        let all = self.store.firewalls.values().map(|it| &it.base);
-        self.unused(all, &name, "firewall", Some(id))?;
-        let base = &mut self.firewall_mut(id).base;
-        (base.name, base.labels) = (name, labels);
-        self.get_firewall(id)
-    }
-
     pub(super) fn delete_firewall(
         &mut self,
         context: &mut VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let firewall = self.firewall(id)?;
         if !firewall.applied.is_empty() {
             let why = format!("firewall with ID '{id}' is still in use");
-            return Err(HetznerRefusal::new(422, "resource_in_use", why));
+            return Err(VendorRefusal::coded(422, "resource_in_use", why));
         }
-        let (name, shown) = (firewall.base.name.clone(), self.show_firewall(firewall));
-        self.store.firewalls.remove(&id);
-        self.account
-            .keep_listed(context, "firewall", "firewalls", &name, shown);
-        Ok(VendorResponse::nothing())
+        self.delete_object(context, HetznerKind::Firewall, id)
     }
 
     pub(super) fn act_on_firewall(
@@ -126,7 +91,7 @@ impl FakeHetzner {
         context: &mut VendorContext<'_>,
         id: u64,
         command: &str,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         self.firewall(id)?;
         let fields = HetznerFields::read(&context.request.body)?;
         let actions = match command {
@@ -142,7 +107,7 @@ impl FakeHetzner {
                 for one in &wanted {
                     if self.firewall(id)?.applied.contains(one) {
                         let why = "the firewall is already applied";
-                        return Err(HetznerRefusal::new(422, "firewall_already_applied", why));
+                        return Err(VendorRefusal::coded(422, "firewall_already_applied", why));
                     }
                     self.check_firewall_limit(one)?;
                 }
@@ -153,7 +118,7 @@ impl FakeHetzner {
                 let unwanted = self.resources(&fields, "remove_from", 404)?;
                 self.withdraw(context, id, &unwanted)?
             }
-            _ => return Err(no_such_method()),
+            _ => return Err(refusal::no_such_method()),
         };
         let actions = actions.into_iter();
         let actions = actions.map(|action| self.show_action(context.now, action));
@@ -167,7 +132,7 @@ impl FakeHetzner {
         fields: &HetznerFields,
         name: &str,
         missing: u16,
-    ) -> HetznerResult<Vec<FirewallScope>> {
+    ) -> VendorResult<Vec<FirewallScope>> {
         let each = fields.objects(name)?.into_iter().map(|one| {
             let within = |name: &str| match one.object(name)? {
                 Some(object) => Ok(object),
@@ -180,7 +145,7 @@ impl FakeHetzner {
                         return Ok(FirewallScope::Server(id));
                     }
                     let why = format!("server with ID '{id}' not found");
-                    Err(HetznerRefusal::new(
+                    Err(VendorRefusal::coded(
                         missing,
                         "firewall_resource_not_found",
                         why,
@@ -198,17 +163,17 @@ impl FakeHetzner {
     }
 
     /// Refuses one more firewall than a server can have.
-    fn check_firewall_limit(&self, on: &FirewallScope) -> HetznerResult<()> {
+    fn check_firewall_limit(&self, on: &FirewallScope) -> VendorResult<()> {
         let FirewallScope::Server(id) = on else {
             return Ok(());
         };
         let server = &self.store.servers[id];
         if server.ipv4.is_none() && server.ipv6.is_none() {
             let why = "the server has no public interface";
-            return Err(HetznerRefusal::new(422, "private_net_only_server", why));
+            return Err(VendorRefusal::coded(422, "private_net_only_server", why));
         }
         if self.filters_of(server).len() >= FIREWALLS {
-            return Err(HetznerRefusal::too_many("firewalls_per_server"));
+            return Err(refusal::too_many("firewalls_per_server"));
         }
         Ok(())
     }
@@ -243,7 +208,7 @@ impl FakeHetzner {
         context: &mut VendorContext<'_>,
         id: u64,
         unwanted: &[FirewallScope],
-    ) -> HetznerResult<Vec<u64>> {
+    ) -> VendorResult<Vec<u64>> {
         for one in unwanted {
             let firewall = self.firewall(id)?;
             if firewall.applied.contains(one) {
@@ -257,13 +222,13 @@ impl FakeHetzner {
                 FirewallScope::Selector(_) => false,
             };
             return Err(if by_selector {
-                HetznerRefusal::new(
+                VendorRefusal::coded(
                     422,
                     "firewall_managed_by_label_selector",
                     "the firewall is applied by a label selector",
                 )
             } else {
-                HetznerRefusal::new(
+                VendorRefusal::coded(
                     404,
                     "firewall_resource_not_found",
                     "the firewall is not applied to this resource",
@@ -299,7 +264,7 @@ impl FakeHetzner {
         shown.collect()
     }
 
-    fn show_firewall(&self, firewall: &HetznerFirewall) -> Value {
+    pub(super) fn show_firewall(&self, firewall: &HetznerFirewall) -> Value {
         let applied = firewall.applied.iter().map(|one| match one {
             FirewallScope::Server(id) => json!({"type": "server", "server": {"id": id}}),
             FirewallScope::Selector(text) => {

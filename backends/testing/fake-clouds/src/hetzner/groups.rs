@@ -1,42 +1,23 @@
 //! Placement groups.
 
-use super::refusal::{HetznerFields, HetznerRefusal, HetznerResult};
-use super::store::{HetznerEffect, HetznerStatus, PlacementGroup};
-use super::{FakeHetzner, VendorContext, labels, listing};
-use crate::wire::VendorResponse;
+use super::refusal::HetznerFields;
+use super::store::{HetznerEffect, HetznerKind, HetznerStatus, PlacementGroup};
+use super::{FakeHetzner, VendorContext, labels};
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
 impl FakeHetzner {
-    pub(super) fn list_groups(&self, context: &VendorContext<'_>) -> HetznerResult<VendorResponse> {
-        let all = self.store.groups.values();
-        let all = all.map(|it| (it.base.listed, self.show_group(it.base.id)));
-        let all = self.account.listed(context, "placement_groups", all);
-        listing::answer(context.request, "placement_groups", &["name", "type"], all)
-    }
-
-    fn group(&self, id: u64) -> HetznerResult<&PlacementGroup> {
-        let found = self.store.groups.get(&id);
-        found.ok_or_else(|| HetznerRefusal::not_found("placement_group", id))
-    }
-
-    pub(super) fn get_group(&self, id: u64) -> HetznerResult<VendorResponse> {
-        self.group(id)?;
-        let body = json!({"placement_group": self.show_group(id)});
-        Ok(VendorResponse::new(200, body))
-    }
-
     pub(super) fn create_group(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let name = fields.name(128)?;
         if fields.text("type")? != "spread" {
             return fields.wrong("type", "must be spread");
         }
         let labels = labels::read(&fields)?.unwrap_or_default();
-        let all = self.store.groups.values().map(|it| &it.base);
-        self.unused(all, &name, "placement_group", None)?;
+        self.unused(HetznerKind::PlacementGroup, &name, None)?;
         let base = self.base(context, "placement_group", name, labels);
         let id = base.id;
         self.store.groups.insert(id, PlacementGroup { base });
@@ -44,34 +25,17 @@ impl FakeHetzner {
         Ok(VendorResponse::new(201, body))
     }
 
-    pub(super) fn update_group(
-        &mut self,
-        context: &VendorContext<'_>,
-        id: u64,
-    ) -> HetznerResult<VendorResponse> {
-        let fields = HetznerFields::read(&context.request.body)?;
-        let (name, labels) = Self::renamed(&fields, &self.group(id)?.base)?;
-        let all = self.store.groups.values().map(|it| &it.base);
-        self.unused(all, &name, "placement_group", Some(id))?;
-        let base = &mut self.store.groups.get_mut(&id).expect("it was found").base;
-        (base.name, base.labels) = (name, labels);
-        self.get_group(id)
-    }
-
     pub(super) fn delete_group(
         &mut self,
         context: &mut VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorResponse> {
-        let name = self.group(id)?.base.name.clone();
-        let shown = self.show_group(id);
+    ) -> VendorResult<VendorResponse> {
+        // Lists that are out of date still show the members.
+        let response = self.delete_object(context, HetznerKind::PlacementGroup, id)?;
         for server in self.store.servers.values_mut() {
             server.group = server.group.filter(|group| *group != id);
         }
-        self.store.groups.remove(&id);
-        self.account
-            .keep_listed(context, "placement_group", "placement_groups", &name, shown);
-        Ok(VendorResponse::nothing())
+        Ok(response)
     }
 
     pub(super) fn join_group(
@@ -79,17 +43,17 @@ impl FakeHetzner {
         context: &mut VendorContext<'_>,
         server: u64,
         fields: &HetznerFields,
-    ) -> HetznerResult<u64> {
+    ) -> VendorResult<u64> {
         let group = fields.number("placement_group")?;
-        self.group(group)?;
+        self.object(HetznerKind::PlacementGroup, group)?;
         let member = self.store.servers.get_mut(&server).expect("it was found");
         if member.group.is_some() {
             let why = "the server is already in a placement group";
-            return Err(HetznerRefusal::new(422, "already_in_placement_group", why));
+            return Err(VendorRefusal::coded(422, "already_in_placement_group", why));
         }
         if member.status != HetznerStatus::Off {
             let why = "the server must be stopped";
-            return Err(HetznerRefusal::new(422, "server_not_stopped", why));
+            return Err(VendorRefusal::coded(422, "server_not_stopped", why));
         }
         member.group = Some(group);
         let on = [("server", server), ("placement_group", group)];

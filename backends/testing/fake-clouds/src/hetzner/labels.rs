@@ -1,14 +1,14 @@
 //! Labels and label selectors (API reference, "Labels" and "Label Selector").
 
-use super::refusal::{HetznerFields, HetznerRefusal, HetznerResult};
-use crate::fields::RequestFieldError;
+use super::refusal::{self, HetznerFields};
+use crate::wire::VendorResult;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
 pub(super) type HetznerLabels = BTreeMap<String, String>;
 
 /// The labels in a request; `None` if it has no such field.
-pub(super) fn read(fields: &HetznerFields) -> HetznerResult<Option<HetznerLabels>> {
+pub(super) fn read(fields: &HetznerFields) -> VendorResult<Option<HetznerLabels>> {
     let Some(value) = fields.get("labels") else {
         return Ok(None);
     };
@@ -74,8 +74,8 @@ enum LabelCondition {
 
 impl HetznerSelector {
     /// Reads `k==v`, `k=v`, `k!=v`, `k in (a,b)`, `k notin (a,b)`, `k`, `!k`, joined by commas.
-    pub(super) fn parse(text: &str) -> HetznerResult<Self> {
-        let wrong = || HetznerRefusal::invalid("label_selector", "is not a label selector");
+    pub(super) fn parse(text: &str) -> VendorResult<Self> {
+        let wrong = || refusal::invalid("label_selector", "is not a label selector");
         let conditions = pieces(text).into_iter().map(|piece| condition(&piece));
         conditions
             .collect::<Option<_>>()

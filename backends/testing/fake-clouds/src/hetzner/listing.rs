@@ -1,9 +1,8 @@
 //! Lists with filters, sorting and pages (API reference, "Pagination" and "Sorting").
 
 use super::labels::{HetznerLabels, HetznerSelector};
-use super::refusal::{HetznerRefusal, HetznerResult};
-use crate::fields::RequestFieldError;
-use crate::wire::{VendorRequest, VendorResponse};
+use super::refusal;
+use crate::wire::{ListPage, VendorRequest, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 use std::cmp::Ordering;
 
@@ -17,7 +16,7 @@ pub(super) fn answer(
     key: &str,
     filters: &[&str],
     mut entities: Vec<Value>,
-) -> HetznerResult<VendorResponse> {
+) -> VendorResult<VendorResponse> {
     for name in filters {
         let wanted: Vec<&str> = request.parameters(name).collect();
         if !wanted.is_empty() {
@@ -52,13 +51,13 @@ fn labels(entity: &Value) -> HetznerLabels {
         .collect()
 }
 
-fn sort(entities: &mut [Value], order: &str) -> HetznerResult<()> {
+fn sort(entities: &mut [Value], order: &str) -> VendorResult<()> {
     let (field, direction) = order.split_once(':').unwrap_or((order, "asc"));
     let known = [
         "id", "name", "created", "command", "status", "started", "finished",
     ];
     if !known.contains(&field) || !["asc", "desc"].contains(&direction) {
-        return Err(HetznerRefusal::invalid("sort", "is not a known order"));
+        return Err(refusal::invalid("sort", "is not a known order"));
     }
     entities.sort_by(|a, b| {
         let found = compare(&a[field], &b[field]);
@@ -78,32 +77,18 @@ fn compare(a: &Value, b: &Value) -> Ordering {
     }
 }
 
-fn page(request: &VendorRequest, key: &str, entities: Vec<Value>) -> HetznerResult<VendorResponse> {
-    let number = |name: &str, default: usize, most: usize| match request.parameter(name) {
-        None => Ok(default),
-        Some(text) => match text.parse() {
-            Ok(number) if (1..=most).contains(&number) => Ok(number),
-            Ok(_) | Err(_) => Err(HetznerRefusal::invalid(
-                name,
-                &format!("must be 1 to {most}"),
-            )),
-        },
-    };
-    let page = number("page", 1, usize::MAX)?;
-    let per_page = number("per_page", PER_PAGE.0, PER_PAGE.1)?;
-    let total = entities.len();
-    let last = total.div_ceil(per_page).max(1);
-    let skipped = (page - 1).saturating_mul(per_page);
-    let shown: Vec<Value> = entities.into_iter().skip(skipped).take(per_page).collect();
+fn page(request: &VendorRequest, key: &str, entities: Vec<Value>) -> VendorResult<VendorResponse> {
+    let page = ListPage::select(request, PER_PAGE, entities, refusal::invalid)?;
     let meta = json!({"pagination": {
-        "page": page,
-        "per_page": per_page,
-        "previous_page": (page > 1).then(|| page - 1),
-        "next_page": (page < last).then(|| page + 1),
-        "last_page": last,
-        "total_entries": total,
+        "page": page.number,
+        "per_page": page.size,
+        "previous_page": (page.number > 1).then(|| page.number - 1),
+        "next_page": (page.number < page.last).then(|| page.number + 1),
+        "last_page": page.last,
+        "total_entries": page.total,
     }});
-    Ok(VendorResponse::new(200, json!({key: shown, "meta": meta})))
+    let body = json!({key: page.items, "meta": meta});
+    Ok(VendorResponse::new(200, body))
 }
 
 #[cfg(test)]
@@ -111,7 +96,7 @@ mod tests {
     use super::*;
     use std::collections::BTreeMap;
 
-    fn ask(query: &[(&str, &str)]) -> HetznerResult<VendorResponse> {
+    fn ask(query: &[(&str, &str)]) -> VendorResult<VendorResponse> {
         let request = VendorRequest {
             method: "GET".to_owned(),
             path: "/servers".to_owned(),

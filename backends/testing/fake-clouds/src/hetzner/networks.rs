@@ -1,11 +1,10 @@
 //! Networks, subnets and routes.
 
 use super::catalog::is_zone;
-use super::refusal::{HetznerFields, HetznerRefusal, HetznerResult};
-use super::route::no_such_method;
-use super::store::{HetznerEffect, HetznerNetwork, HetznerSubnet};
-use super::{FakeHetzner, VendorContext, labels, listing};
-use crate::wire::VendorResponse;
+use super::refusal::{self, HetznerFields};
+use super::store::{HetznerEffect, HetznerKind, HetznerNetwork, HetznerSubnet};
+use super::{FakeHetzner, VendorContext, labels};
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use ipnet::Ipv4Net;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
@@ -31,7 +30,7 @@ impl HetznerNetwork {
     }
 
     /// Reads a subnet, which must fit into the network.
-    fn subnet(&self, fields: &HetznerFields) -> HetznerResult<HetznerSubnet> {
+    fn subnet(&self, fields: &HetznerFields) -> VendorResult<HetznerSubnet> {
         let kind = fields.text("type")?.to_owned();
         if !["cloud", "server", "vswitch"].contains(&kind.as_str()) {
             return fields.wrong("type", "must be cloud, server or vswitch");
@@ -72,7 +71,7 @@ impl HetznerNetwork {
         })
     }
 
-    fn route(&self, fields: &HetznerFields) -> HetznerResult<(Ipv4Net, Ipv4Addr)> {
+    fn route(&self, fields: &HetznerFields) -> VendorResult<(Ipv4Net, Ipv4Addr)> {
         let to = fields.block("destination")?;
         let everywhere = to.prefix_len() == 0;
         if !everywhere && !PRIVATE.iter().any(|block| block.contains(&to)) {
@@ -95,38 +94,22 @@ impl HetznerNetwork {
 }
 
 impl FakeHetzner {
-    pub(super) fn network(&self, id: u64) -> HetznerResult<&HetznerNetwork> {
+    pub(super) fn network(&self, id: u64) -> VendorResult<&HetznerNetwork> {
         let found = self.store.networks.get(&id);
-        found.ok_or_else(|| HetznerRefusal::not_found("network", id))
-    }
-
-    pub(super) fn list_networks(
-        &self,
-        context: &VendorContext<'_>,
-    ) -> HetznerResult<VendorResponse> {
-        let all = self.store.networks.values();
-        let all = all.map(|it| (it.base.listed, self.show_network(it)));
-        let all = self.account.listed(context, "networks", all);
-        listing::answer(context.request, "networks", &["name"], all)
-    }
-
-    pub(super) fn get_network(&self, id: u64) -> HetznerResult<VendorResponse> {
-        let shown = self.show_network(self.network(id)?);
-        Ok(VendorResponse::new(200, json!({"network": shown})))
+        found.ok_or_else(|| refusal::not_found("network", id))
     }
 
     pub(super) fn create_network(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let name = fields.name(64)?;
         let block = network_block(&fields)?;
         let exposed = fields.flag("expose_routes_to_vswitch", false)?;
         let labels = labels::read(&fields)?.unwrap_or_default();
         let (subnets, routes) = (fields.objects("subnets")?, fields.objects("routes")?);
-        let all = self.store.networks.values().map(|it| &it.base);
-        self.unused(all, &name, "network", None)?;
+        self.unused(HetznerKind::Network, &name, None)?;
         let mut network = HetznerNetwork {
             base: self.base(context, "network", name, labels),
             block,
@@ -152,17 +135,13 @@ impl FakeHetzner {
         &mut self,
         context: &VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
-        let network = self.network(id)?;
-        let (name, labels) = Self::renamed(&fields, &network.base)?;
-        let exposed = fields.flag("expose_routes_to_vswitch", network.exposed)?;
-        let all = self.store.networks.values().map(|it| &it.base);
-        self.unused(all, &name, "network", Some(id))?;
-        let network = self.store.networks.get_mut(&id).expect("it was found");
-        (network.base.name, network.base.labels) = (name, labels);
-        network.exposed = exposed;
-        self.get_network(id)
+        let (name, labels) = self.name_and_labels(&fields, HetznerKind::Network, id)?;
+        let exposed = fields.flag("expose_routes_to_vswitch", self.network(id)?.exposed)?;
+        self.rename(HetznerKind::Network, id, name, labels)?;
+        self.network_mut(id).exposed = exposed;
+        self.get_object(HetznerKind::Network, id)
     }
 
     /// Detaches all servers (API reference: "Attached resources will be detached automatically").
@@ -170,22 +149,20 @@ impl FakeHetzner {
         &mut self,
         context: &mut VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let network = self.network(id)?;
         if network.base.protected {
-            return Err(HetznerRefusal::protected("network"));
+            return Err(refusal::protected("network"));
         }
         if self.locked(("network", id)) {
             return Err(changing());
         }
-        let (name, shown) = (network.base.name.clone(), self.show_network(network));
+        // Lists that are out of date still show the attached servers.
+        let response = self.delete_object(context, HetznerKind::Network, id)?;
         for server in self.store.servers.values_mut() {
             server.nets.retain(|net| net.network != id);
         }
-        self.store.networks.remove(&id);
-        self.account
-            .keep_listed(context, "network", "networks", &name, shown);
-        Ok(VendorResponse::nothing())
+        Ok(response)
     }
 
     pub(super) fn act_on_network(
@@ -193,7 +170,7 @@ impl FakeHetzner {
         context: &mut VendorContext<'_>,
         id: u64,
         command: &str,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         self.network(id)?;
         if self.locked(("network", id)) {
             return Err(changing());
@@ -234,7 +211,7 @@ impl FakeHetzner {
                 self.network_mut(id).base.protected = protected;
                 "change_protection"
             }
-            _ => return Err(no_such_method()),
+            _ => return Err(refusal::no_such_method()),
         };
         let on = [("network", id)];
         let action = self.begin_short(context, command, &on, HetznerEffect::Nothing);
@@ -246,7 +223,7 @@ impl FakeHetzner {
         found.expect("it was found before")
     }
 
-    fn delete_subnet(&mut self, id: u64, fields: &HetznerFields) -> HetznerResult<&'static str> {
+    fn delete_subnet(&mut self, id: u64, fields: &HetznerFields) -> VendorResult<&'static str> {
         let block = fields.block("ip_range")?;
         if self.network(id)?.subnets.iter().all(|it| it.block != block) {
             return fields.wrong("ip_range", "there is no such subnet");
@@ -254,13 +231,13 @@ impl FakeHetzner {
         let mut nets = self.store.servers.values().flat_map(|server| &server.nets);
         if nets.any(|net| net.network == id && block.contains(&net.address)) {
             let why = "subnet is still in use";
-            return Err(HetznerRefusal::new(422, "resource_in_use", why));
+            return Err(VendorRefusal::coded(422, "resource_in_use", why));
         }
         self.network_mut(id).subnets.retain(|it| it.block != block);
         Ok("delete_subnet")
     }
 
-    fn show_network(&self, network: &HetznerNetwork) -> Value {
+    pub(super) fn show_network(&self, network: &HetznerNetwork) -> Value {
         let subnets = network.subnets.iter().map(|subnet| {
             json!({
                 "type": subnet.kind,
@@ -293,7 +270,7 @@ impl FakeHetzner {
     }
 }
 
-fn network_block(fields: &HetznerFields) -> HetznerResult<Ipv4Net> {
+fn network_block(fields: &HetznerFields) -> VendorResult<Ipv4Net> {
     let block = fields.block("ip_range")?;
     let private = PRIVATE.iter().any(|range| range.contains(&block));
     if !private || block.prefix_len() > 24 {
@@ -305,6 +282,6 @@ fn network_block(fields: &HetznerFields) -> HetznerResult<Ipv4Net> {
     Ok(block)
 }
 
-fn changing() -> HetznerRefusal {
-    HetznerRefusal::new(409, "conflict", "a change is currently being performed")
+fn changing() -> VendorRefusal {
+    VendorRefusal::coded(409, "conflict", "a change is currently being performed")
 }

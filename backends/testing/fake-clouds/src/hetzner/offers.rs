@@ -1,9 +1,9 @@
 //! Lists of locations, server types and images.
 
 use super::catalog::{IMAGES, LOCATIONS, SERVER_TYPES};
-use super::refusal::{HetznerRefusal, HetznerResult};
+use super::refusal;
 use super::{FakeHetzner, VendorContext, listing};
-use crate::wire::VendorResponse;
+use crate::wire::{VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
 impl FakeHetzner {
@@ -25,7 +25,7 @@ impl FakeHetzner {
         &self,
         context: &VendorContext<'_>,
         plural: &str,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let filters = match plural {
             "images" => ["name", "architecture", "type", "status"].as_slice(),
             _ => &["name"],
@@ -39,12 +39,12 @@ impl FakeHetzner {
         context: &VendorContext<'_>,
         plural: &str,
         id: u64,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let one = plural.trim_end_matches('s');
         let mut all = self.offers(context, plural).into_iter();
         match all.find(|it| it["id"] == id) {
             Some(found) => Ok(VendorResponse::new(200, json!({one: found}))),
-            None => Err(HetznerRefusal::not_found(one, id)),
+            None => Err(refusal::not_found(one, id)),
         }
     }
 }

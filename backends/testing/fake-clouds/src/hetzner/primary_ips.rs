@@ -5,11 +5,10 @@
 
 use super::catalog::{HetznerLocation, LOCATIONS};
 use super::reference::chosen;
-use super::refusal::{HetznerFields, HetznerRefusal, HetznerResult};
-use super::route::no_such_method;
-use super::store::{HetznerAddress, HetznerEffect, HetznerStatus, PrimaryIp};
-use super::{FakeHetzner, VendorContext, labels, listing};
-use crate::wire::VendorResponse;
+use super::refusal::{self, HetznerFields};
+use super::store::{HetznerAddress, HetznerEffect, HetznerKind, HetznerStatus, PrimaryIp};
+use super::{FakeHetzner, VendorContext, labels};
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
 /// The address that a new server gets.
@@ -48,14 +47,14 @@ impl FakeHetzner {
         &self,
         fields: &HetznerFields,
         location: &HetznerLocation,
-    ) -> HetznerResult<(Option<PrimaryIpChoice>, Option<PrimaryIpChoice>)> {
+    ) -> VendorResult<(Option<PrimaryIpChoice>, Option<PrimaryIpChoice>)> {
         let Some(public) = fields.object("public_net")? else {
             return Ok((Some(PrimaryIpChoice::NewV4), Some(PrimaryIpChoice::NewV6)));
         };
         let one = |flag: &str,
                    field: &str,
                    new: PrimaryIpChoice|
-         -> HetznerResult<Option<PrimaryIpChoice>> {
+         -> VendorResult<Option<PrimaryIpChoice>> {
             if !public.flag(flag, true)? {
                 return Ok(None);
             }
@@ -63,20 +62,24 @@ impl FakeHetzner {
                 return Ok(Some(new));
             };
             let Some(given) = self.store.primary_ips.get(&id) else {
-                return Err(HetznerRefusal::not_found("primary_ip", id));
+                return Err(refusal::not_found("primary_ip", id));
             };
             let v4 = matches!(given.number, HetznerAddress::V4(_));
             if v4 != (new == PrimaryIpChoice::NewV4) {
                 let why = "the primary IP has the wrong version";
-                return Err(HetznerRefusal::new(412, "primary_ip_version_mismatch", why));
+                return Err(VendorRefusal::coded(
+                    412,
+                    "primary_ip_version_mismatch",
+                    why,
+                ));
             }
             if given.server.is_some() {
                 let why = "the primary IP is already assigned";
-                return Err(HetznerRefusal::new(422, "primary_ip_assigned", why));
+                return Err(VendorRefusal::coded(422, "primary_ip_assigned", why));
             }
             if given.location.id != location.id {
                 let why = "the primary IP is in another location";
-                return Err(HetznerRefusal::new(
+                return Err(VendorRefusal::coded(
                     422,
                     "primary_ip_datacenter_mismatch",
                     why,
@@ -145,30 +148,15 @@ impl FakeHetzner {
         }
     }
 
-    pub(super) fn list_primary(
-        &self,
-        context: &VendorContext<'_>,
-    ) -> HetznerResult<VendorResponse> {
-        let all = self.store.primary_ips.values();
-        let all = all.map(|it| (it.base.listed, self.show_primary(it)));
-        let all = self.account.listed(context, "primary_ips", all);
-        listing::answer(context.request, "primary_ips", &["name", "ip"], all)
-    }
-
-    fn primary(&self, id: u64) -> HetznerResult<&PrimaryIp> {
+    fn primary(&self, id: u64) -> VendorResult<&PrimaryIp> {
         let found = self.store.primary_ips.get(&id);
-        found.ok_or_else(|| HetznerRefusal::not_found("primary_ip", id))
-    }
-
-    pub(super) fn get_primary(&self, id: u64) -> HetznerResult<VendorResponse> {
-        let shown = self.show_primary(self.primary(id)?);
-        Ok(VendorResponse::new(200, json!({"primary_ip": shown})))
+        found.ok_or_else(|| refusal::not_found("primary_ip", id))
     }
 
     pub(super) fn create_primary(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let name = fields.name(128)?;
         let v4 = match fields.text("type")? {
@@ -185,8 +173,7 @@ impl FakeHetzner {
         let location = chosen(&fields, "location", LOCATIONS.iter(), |it| (it.id, it.name))?;
         let auto_delete = fields.flag("auto_delete", false)?;
         let labels = labels::read(&fields)?.unwrap_or_default();
-        let all = self.store.primary_ips.values().map(|it| &it.base);
-        self.unused(all, &name, "primary_ip", None)?;
+        self.unused(HetznerKind::PrimaryIp, &name, None)?;
         let number = self.number(v4);
         let base = self.base(context, "primary_ip", name, labels);
         let id = base.id;
@@ -207,38 +194,31 @@ impl FakeHetzner {
         &mut self,
         context: &VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
-        let address = self.primary(id)?;
-        let (name, labels) = Self::renamed(&fields, &address.base)?;
-        let auto_delete = fields.flag("auto_delete", address.auto_delete)?;
-        let all = self.store.primary_ips.values().map(|it| &it.base);
-        self.unused(all, &name, "primary_ip", Some(id))?;
+        let (name, labels) = self.name_and_labels(&fields, HetznerKind::PrimaryIp, id)?;
+        let auto_delete = fields.flag("auto_delete", self.primary(id)?.auto_delete)?;
+        self.rename(HetznerKind::PrimaryIp, id, name, labels)?;
         let address = self.store.primary_ips.get_mut(&id).expect("it was found");
-        (address.base.name, address.base.labels) = (name, labels);
         address.auto_delete = auto_delete;
-        self.get_primary(id)
+        self.get_object(HetznerKind::PrimaryIp, id)
     }
 
     pub(super) fn delete_primary(
         &mut self,
         context: &mut VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let address = self.primary(id)?;
         if address.base.protected {
-            return Err(HetznerRefusal::protected("primary_ip"));
+            return Err(refusal::protected("primary_ip"));
         }
         if address.server.is_some() {
             // Since 2026-05-01 the vendor does not unassign it automatically.
             let why = "the primary IP must be unassigned";
-            return Err(HetznerRefusal::new(422, "must_be_unassigned", why));
+            return Err(VendorRefusal::coded(422, "must_be_unassigned", why));
         }
-        let (name, shown) = (address.base.name.clone(), self.show_primary(address));
-        self.store.primary_ips.remove(&id);
-        self.account
-            .keep_listed(context, "primary_ip", "primary_ips", &name, shown);
-        Ok(VendorResponse::nothing())
+        self.delete_object(context, HetznerKind::PrimaryIp, id)
     }
 
     pub(super) fn act_on_primary(
@@ -246,14 +226,14 @@ impl FakeHetzner {
         context: &mut VendorContext<'_>,
         id: u64,
         command: &str,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let address = self.primary(id)?;
         let Some(server) = address.server.filter(|_| command == "unassign") else {
-            return Err(no_such_method());
+            return Err(refusal::no_such_method());
         };
         if self.store.servers[&server].status != HetznerStatus::Off {
             let why = "the server must be stopped";
-            return Err(HetznerRefusal::new(422, "server_not_stopped", why));
+            return Err(VendorRefusal::coded(422, "server_not_stopped", why));
         }
         self.unlocked(server)?;
         let holder = self.store.servers.get_mut(&server).expect("it was found");
@@ -269,7 +249,7 @@ impl FakeHetzner {
         Ok(self.one_action(context, action))
     }
 
-    fn show_primary(&self, address: &PrimaryIp) -> Value {
+    pub(super) fn show_primary(&self, address: &PrimaryIp) -> Value {
         let reverse = match address.number {
             HetznerAddress::V4(ip) => json!([{"ip": ip, "dns_ptr": address.reverse()}]),
             HetznerAddress::V6(_) => json!([]),

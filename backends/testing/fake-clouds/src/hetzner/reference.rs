@@ -1,6 +1,7 @@
 //! Resolves a request field that refers to an object by id or by name.
 
-use super::refusal::{HetznerFields, HetznerResult};
+use super::refusal::HetznerFields;
+use crate::wire::VendorResult;
 use serde_json::Value;
 
 /// Whether a string or a number is the id or the name of an object.
@@ -17,7 +18,7 @@ pub(super) fn chosen<T>(
     field: &str,
     mut all: impl Iterator<Item = &'static T>,
     of: impl Fn(&T) -> (u64, &str),
-) -> HetznerResult<&'static T> {
+) -> VendorResult<&'static T> {
     let Some(value) = fields.get(field) else {
         return fields.wrong(field, "is missing");
     };

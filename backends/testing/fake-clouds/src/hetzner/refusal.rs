@@ -2,108 +2,96 @@
 //!
 //! Codes and statuses are from the API reference, "Errors" and "Operation specific errors".
 
-use crate::fields::RequestFieldError;
-use crate::wire::VendorResponse;
-use serde_json::{Value, json};
+use crate::account::DeniedRequest;
+use crate::fields::{FieldErrors, RequestFields};
+use crate::wire::{VendorRefusal, VendorResponse};
+use serde_json::json;
 
-#[derive(Debug, Clone, PartialEq)]
-pub(super) struct HetznerRefusal {
-    status: u16,
-    code: String,
-    message: String,
-    /// Boxed, because most results are not errors and should stay small.
-    details: Option<Box<Value>>,
+pub(super) type HetznerFields = RequestFields<HetznerFieldErrors>;
+
+pub(super) enum HetznerFieldErrors {}
+
+impl FieldErrors for HetznerFieldErrors {
+    fn malformed() -> VendorRefusal {
+        VendorRefusal::coded(400, "json_error", "invalid json in request")
+    }
+
+    fn invalid(field: &str, why: &str) -> VendorRefusal {
+        invalid(field, why)
+    }
 }
 
-pub(super) type HetznerResult<T> = Result<T, HetznerRefusal>;
+pub(super) fn invalid(field: &str, why: &str) -> VendorRefusal {
+    let message = format!("invalid input in field '{field}': {why}");
+    let details = json!({"fields": [{"name": field, "messages": [why]}]});
+    VendorRefusal::coded(422, "invalid_input", message).with_details(details)
+}
 
-pub(super) type HetznerFields = crate::fields::RequestFields<HetznerRefusal>;
+pub(super) fn not_found(kind: &str, id: impl std::fmt::Display) -> VendorRefusal {
+    VendorRefusal::new(404, format!("{kind} with ID '{id}' not found"))
+}
 
-impl HetznerRefusal {
-    pub(super) fn new(status: u16, code: &str, message: impl Into<String>) -> Self {
-        Self {
-            status,
-            code: code.to_owned(),
-            message: message.into(),
-            details: None,
+/// Another object has the value already.
+pub(super) fn taken(kind: &str, field: &str) -> VendorRefusal {
+    let message = format!("{kind} {field} is already used");
+    let details = json!({"fields": [{"name": field}]});
+    VendorRefusal::coded(409, "uniqueness_error", message).with_details(details)
+}
+
+/// The account has reached a limit.
+pub(super) fn too_many(limit: &str) -> VendorRefusal {
+    let message = format!("{limit} limit exceeded");
+    let details = json!({"limits": [{"name": format!("{limit}_limit")}]});
+    VendorRefusal::coded(403, "resource_limit_exceeded", message).with_details(details)
+}
+
+/// Another action locks it.
+pub(super) fn locked(kind: &str) -> VendorRefusal {
+    VendorRefusal::new(423, format!("{kind} is locked"))
+}
+
+/// It is protected from deletion.
+pub(super) fn protected(kind: &str) -> VendorRefusal {
+    VendorRefusal::coded(423, "protected", format!("{kind} deletion is protected"))
+}
+
+/// The path does not support the method.
+pub(super) fn no_such_method() -> VendorRefusal {
+    VendorRefusal::coded(405, "method_not_allowed", "method not allowed")
+}
+
+pub(super) fn denied(cause: DeniedRequest) -> VendorRefusal {
+    match cause {
+        DeniedRequest::MissingToken => VendorRefusal::new(401, "token is required"),
+        DeniedRequest::WrongToken => {
+            VendorRefusal::new(401, "the token you have provided is invalid")
+        }
+        DeniedRequest::RateLimited(limit) => {
+            let hour = 3_600_000_000_000 / limit.interval.0.max(1);
+            VendorRefusal::new(429, format!("limit of {hour} requests per hour reached"))
+        }
+        DeniedRequest::Failed(status, code) => {
+            VendorRefusal::new(status, "the request failed").with_code(code)
         }
     }
-
-    pub(super) fn not_found(kind: &str, id: impl std::fmt::Display) -> Self {
-        Self::new(404, "not_found", format!("{kind} with ID '{id}' not found"))
-    }
-
-    /// Another object has the value already.
-    pub(super) fn taken(kind: &str, field: &str) -> Self {
-        let message = format!("{kind} {field} is already used");
-        let mut refusal = Self::new(409, "uniqueness_error", message);
-        refusal.details = Some(Box::new(json!({"fields": [{"name": field}]})));
-        refusal
-    }
-
-    /// The account has reached a limit.
-    pub(super) fn too_many(limit: &str) -> Self {
-        let message = format!("{limit} limit exceeded");
-        let mut refusal = Self::new(403, "resource_limit_exceeded", message);
-        refusal.details = Some(Box::new(
-            json!({"limits": [{"name": format!("{limit}_limit")}]}),
-        ));
-        refusal
-    }
-
-    /// Another action locks it.
-    pub(super) fn locked(kind: &str) -> Self {
-        Self::new(423, "locked", format!("{kind} is locked"))
-    }
-
-    /// It is protected from deletion.
-    pub(super) fn protected(kind: &str) -> Self {
-        Self::new(423, "protected", format!("{kind} deletion is protected"))
-    }
-
-    /// A failure of the API itself, with the vendor's code for the status.
-    pub(super) fn failure(status: u16, code: Option<&str>) -> Self {
-        let known = match status {
-            400 => "json_error",
-            401 => "unauthorized",
-            403 => "forbidden",
-            404 => "not_found",
-            409 => "conflict",
-            412 => "resource_unavailable",
-            422 => "service_error",
-            423 => "locked",
-            429 => "rate_limit_exceeded",
-            502 => "bad_gateway",
-            503 => "unavailable",
-            504 => "timeout",
-            _ => "server_error",
-        };
-        Self::new(status, code.unwrap_or(known), "the request failed")
-    }
-
-    pub(super) fn answer(self) -> VendorResponse {
-        let Self {
-            status,
-            code,
-            message,
-            details,
-        } = self;
-        let body = json!({"error": {"code": code, "message": message, "details": details}});
-        VendorResponse::new(status, body)
-    }
 }
 
-impl RequestFieldError for HetznerRefusal {
-    fn malformed() -> Self {
-        Self::new(400, "json_error", "invalid json in request")
-    }
-
-    fn invalid(field: &str, why: &str) -> Self {
-        let message = format!("invalid input in field '{field}': {why}");
-        let mut refusal = Self::new(422, "invalid_input", message);
-        refusal.details = Some(Box::new(
-            json!({"fields": [{"name": field, "messages": [why]}]}),
-        ));
-        refusal
-    }
+pub(super) fn response(refusal: VendorRefusal) -> VendorResponse {
+    let code = refusal.code.as_deref().unwrap_or(match refusal.status {
+        400 => "json_error",
+        401 => "unauthorized",
+        403 => "forbidden",
+        404 => "not_found",
+        409 => "conflict",
+        412 => "resource_unavailable",
+        422 => "service_error",
+        423 => "locked",
+        429 => "rate_limit_exceeded",
+        502 => "bad_gateway",
+        503 => "unavailable",
+        504 => "timeout",
+        _ => "server_error",
+    });
+    let error = json!({"code": code, "message": refusal.message, "details": refusal.details});
+    VendorResponse::new(refusal.status, json!({ "error": error }))
 }

@@ -1,40 +1,43 @@
 //! Maps methods and paths to the functions that carry them out.
 
-use super::refusal::{HetznerRefusal, HetznerResult};
+use super::refusal;
+use super::store::HetznerKind;
 use super::{FakeHetzner, VendorContext};
-use crate::wire::VendorResponse;
+use crate::wire::{VendorResponse, VendorResult};
 
-/// Kinds of objects: the plural in paths, and the singular.
-const KINDS: [(&str, &str); 10] = [
-    ("servers", "server"),
-    ("volumes", "volume"),
-    ("networks", "network"),
-    ("firewalls", "firewall"),
-    ("ssh_keys", "ssh_key"),
-    ("placement_groups", "placement_group"),
-    ("primary_ips", "primary_ip"),
-    ("locations", "location"),
-    ("server_types", "server_type"),
-    ("images", "image"),
-];
+/// The collections of the catalog, which clients can only read.
+const OFFERS: [&str; 3] = ["locations", "server_types", "images"];
+
+fn kind_of(plural: &str) -> Option<HetznerKind> {
+    HetznerKind::ALL
+        .into_iter()
+        .find(|kind| kind.plural() == plural)
+}
+
+/// Returns the plural and the singular for a collection that exists.
+fn collection(name: &str) -> Option<(&'static str, &'static str)> {
+    let kinds = HetznerKind::ALL.map(HetznerKind::plural);
+    let plural = kinds.into_iter().chain(OFFERS).find(|it| *it == name)?;
+    Some((plural, plural.trim_end_matches('s')))
+}
 
 /// Whether the path exists.
 pub(super) fn known(path: &str) -> bool {
     let first = path.split('/').nth(1).unwrap_or_default();
-    first == "actions" || KINDS.iter().any(|(plural, _)| *plural == first)
+    first == "actions" || collection(first).is_some()
 }
 
 impl FakeHetzner {
     pub(super) fn route(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let request = context.request;
         let parts: Vec<&str> = request.path.split('/').skip(1).collect();
-        let kind = KINDS.iter().find(|(plural, _)| *plural == parts[0]);
+        let kind = collection(parts[0]);
         let number = |text: &str, what: &str| {
             let id = text.parse::<u64>();
-            id.map_err(|_| HetznerRefusal::not_found(what, text))
+            id.map_err(|_| refusal::not_found(what, text))
         };
         match (request.method.as_str(), parts.as_slice(), kind) {
             ("GET", ["actions"], _) => self.get_actions(context),
@@ -64,7 +67,7 @@ impl FakeHetzner {
                 let id = number(id, one)?;
                 self.act(context, plural, id, command)
             }
-            (_, _, _) => Err(no_such_method()),
+            (_, _, _) => Err(refusal::no_such_method()),
         }
     }
 
@@ -73,24 +76,18 @@ impl FakeHetzner {
         context: &mut VendorContext<'_>,
         method: &str,
         plural: &str,
-    ) -> HetznerResult<VendorResponse> {
-        match (method, plural) {
-            ("GET", "servers") => self.list_servers(context),
-            ("POST", "servers") => self.create_server(context),
-            ("GET", "volumes") => self.list_volumes(context),
-            ("POST", "volumes") => self.create_volume(context),
-            ("GET", "networks") => self.list_networks(context),
-            ("POST", "networks") => self.create_network(context),
-            ("GET", "firewalls") => self.list_firewalls(context),
-            ("POST", "firewalls") => self.create_firewall(context),
-            ("GET", "ssh_keys") => self.list_keys(context),
-            ("POST", "ssh_keys") => self.create_key(context),
-            ("GET", "placement_groups") => self.list_groups(context),
-            ("POST", "placement_groups") => self.create_group(context),
-            ("GET", "primary_ips") => self.list_primary(context),
-            ("POST", "primary_ips") => self.create_primary(context),
-            ("GET", "locations" | "server_types" | "images") => self.list_offers(context, plural),
-            (_, _) => Err(no_such_method()),
+    ) -> VendorResult<VendorResponse> {
+        match (method, kind_of(plural)) {
+            ("GET", None) => self.list_offers(context, plural),
+            ("GET", Some(kind)) => self.list_objects(context, kind),
+            ("POST", Some(HetznerKind::Server)) => self.create_server(context),
+            ("POST", Some(HetznerKind::Volume)) => self.create_volume(context),
+            ("POST", Some(HetznerKind::Network)) => self.create_network(context),
+            ("POST", Some(HetznerKind::Firewall)) => self.create_firewall(context),
+            ("POST", Some(HetznerKind::SshKey)) => self.create_key(context),
+            ("POST", Some(HetznerKind::PlacementGroup)) => self.create_group(context),
+            ("POST", Some(HetznerKind::PrimaryIp)) => self.create_primary(context),
+            (_, _) => Err(refusal::no_such_method()),
         }
     }
 
@@ -100,31 +97,22 @@ impl FakeHetzner {
         method: &str,
         plural: &str,
         id: u64,
-    ) -> HetznerResult<VendorResponse> {
-        match (method, plural) {
-            ("GET", "servers") => self.get_server(id),
-            ("PUT", "servers") => self.update_server(context, id),
-            ("DELETE", "servers") => self.delete_server(context, id),
-            ("GET", "volumes") => self.get_volume(id),
-            ("PUT", "volumes") => self.update_volume(context, id),
-            ("DELETE", "volumes") => self.delete_volume(context, id),
-            ("GET", "networks") => self.get_network(id),
-            ("PUT", "networks") => self.update_network(context, id),
-            ("DELETE", "networks") => self.delete_network(context, id),
-            ("GET", "firewalls") => self.get_firewall(id),
-            ("PUT", "firewalls") => self.update_firewall(context, id),
-            ("DELETE", "firewalls") => self.delete_firewall(context, id),
-            ("GET", "ssh_keys") => self.get_key(id),
-            ("PUT", "ssh_keys") => self.update_key(context, id),
-            ("DELETE", "ssh_keys") => self.delete_key(context, id),
-            ("GET", "placement_groups") => self.get_group(id),
-            ("PUT", "placement_groups") => self.update_group(context, id),
-            ("DELETE", "placement_groups") => self.delete_group(context, id),
-            ("GET", "primary_ips") => self.get_primary(id),
-            ("PUT", "primary_ips") => self.update_primary(context, id),
-            ("DELETE", "primary_ips") => self.delete_primary(context, id),
-            ("GET", "locations" | "server_types" | "images") => self.get_offer(context, plural, id),
-            (_, _) => Err(no_such_method()),
+    ) -> VendorResult<VendorResponse> {
+        match (method, kind_of(plural)) {
+            ("GET", None) => self.get_offer(context, plural, id),
+            ("GET", Some(kind)) => self.get_object(kind, id),
+            ("PUT", Some(HetznerKind::Server)) => self.update_server(context, id),
+            ("PUT", Some(HetznerKind::Network)) => self.update_network(context, id),
+            ("PUT", Some(HetznerKind::PrimaryIp)) => self.update_primary(context, id),
+            ("PUT", Some(kind)) => self.update_object(context, kind, id),
+            ("DELETE", Some(HetznerKind::Server)) => self.delete_server(context, id),
+            ("DELETE", Some(HetznerKind::Volume)) => self.delete_volume(context, id),
+            ("DELETE", Some(HetznerKind::Network)) => self.delete_network(context, id),
+            ("DELETE", Some(HetznerKind::Firewall)) => self.delete_firewall(context, id),
+            ("DELETE", Some(HetznerKind::PlacementGroup)) => self.delete_group(context, id),
+            ("DELETE", Some(HetznerKind::PrimaryIp)) => self.delete_primary(context, id),
+            ("DELETE", Some(kind @ HetznerKind::SshKey)) => self.delete_object(context, kind, id),
+            (_, _) => Err(refusal::no_such_method()),
         }
     }
 
@@ -134,18 +122,13 @@ impl FakeHetzner {
         plural: &str,
         id: u64,
         command: &str,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         match plural {
             "servers" => self.act_on_server(context, id, command),
             "networks" => self.act_on_network(context, id, command),
             "firewalls" => self.act_on_firewall(context, id, command),
             "primary_ips" => self.act_on_primary(context, id, command),
-            _ => Err(no_such_method()),
+            _ => Err(refusal::no_such_method()),
         }
     }
-}
-
-/// The vendor's answer if a path does not support the method.
-pub(super) fn no_such_method() -> HetznerRefusal {
-    HetznerRefusal::new(405, "method_not_allowed", "method not allowed")
 }

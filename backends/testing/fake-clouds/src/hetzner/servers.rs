@@ -1,13 +1,11 @@
 //! Servers after their creation.
 
-use super::labels::{self, HetznerLabels};
-use super::refusal::{HetznerFields, HetznerRefusal, HetznerResult};
-use super::route::no_such_method;
+use super::refusal::{self, HetznerFields};
 use super::store::{
-    HetznerAddress, HetznerEffect, HetznerEvent, HetznerObject, HetznerServer, HetznerStatus,
+    HetznerAddress, HetznerEffect, HetznerEvent, HetznerKind, HetznerServer, HetznerStatus,
 };
-use super::{FakeHetzner, VendorContext, listing};
-use crate::wire::VendorResponse;
+use super::{FakeHetzner, VendorContext};
+use crate::wire::{VendorResponse, VendorResult};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::mix;
 use serde_json::{Value, json};
@@ -28,109 +26,37 @@ pub(super) fn is_host_name(name: &str) -> bool {
 }
 
 impl FakeHetzner {
-    /// The common part of a new object.
-    pub(super) fn base(
-        &mut self,
-        context: &mut VendorContext<'_>,
-        kind: &'static str,
-        name: String,
-        labels: HetznerLabels,
-    ) -> HetznerObject {
-        self.account.count(kind, &name);
-        HetznerObject {
-            id: self.store.next_id(),
-            listed: context.now + self.account.lag(context, kind, &name, "listed"),
-            made: context.now,
-            protected: false,
-            name,
-            labels,
-        }
-    }
-
-    /// Refuses a name that another object of the kind has.
-    pub(super) fn unused<'a>(
-        &self,
-        mut all: impl Iterator<Item = &'a HetznerObject>,
-        name: &str,
-        kind: &str,
-        except: Option<u64>,
-    ) -> HetznerResult<()> {
-        if all.any(|base| base.name == name && Some(base.id) != except) {
-            Err(HetznerRefusal::taken(kind, "name"))
-        } else {
-            Ok(())
-        }
-    }
-
-    /// Name and labels after an update.
-    pub(super) fn renamed(
-        fields: &HetznerFields,
-        base: &HetznerObject,
-    ) -> HetznerResult<(String, HetznerLabels)> {
-        let name = match fields.get("name") {
-            Some(_) => fields.name(128)?,
-            None => base.name.clone(),
-        };
-        let labels = labels::read(fields)?;
-        Ok((name, labels.unwrap_or_else(|| base.labels.clone())))
-    }
-
-    fn server(&self, id: u64) -> HetznerResult<&HetznerServer> {
+    fn server(&self, id: u64) -> VendorResult<&HetznerServer> {
         let found = self.store.servers.get(&id);
-        found.ok_or_else(|| HetznerRefusal::not_found("server", id))
-    }
-
-    pub(super) fn list_servers(
-        &self,
-        context: &VendorContext<'_>,
-    ) -> HetznerResult<VendorResponse> {
-        let all = self.store.servers.values();
-        let all = all.map(|it| (it.base.listed, self.show_server(it.base.id)));
-        let all = self.account.listed(context, "servers", all);
-        listing::answer(context.request, "servers", &["name", "status"], all)
-    }
-
-    pub(super) fn get_server(&self, id: u64) -> HetznerResult<VendorResponse> {
-        self.server(id)?;
-        let body = json!({"server": self.show_server(id)});
-        Ok(VendorResponse::new(200, body))
+        found.ok_or_else(|| refusal::not_found("server", id))
     }
 
     pub(super) fn update_server(
         &mut self,
         context: &VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
-        let (name, labels) = Self::renamed(&fields, &self.server(id)?.base)?;
+        let (name, labels) = self.name_and_labels(&fields, HetznerKind::Server, id)?;
         if !is_host_name(&name) {
             return fields.wrong("name", "must be a valid hostname");
         }
-        self.unused(
-            self.store.servers.values().map(|it| &it.base),
-            &name,
-            "server",
-            Some(id),
-        )?;
-        let base = &mut self.store.servers.get_mut(&id).expect("it was found").base;
-        (base.name, base.labels) = (name, labels);
-        self.get_server(id)
+        self.rename(HetznerKind::Server, id, name, labels)?;
+        self.get_object(HetznerKind::Server, id)
     }
 
     pub(super) fn delete_server(
         &mut self,
         context: &mut VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let server = self.server(id)?;
         if server.base.protected {
-            return Err(HetznerRefusal::protected("server"));
+            return Err(refusal::protected("server"));
         }
         self.unlocked(id)?;
         let name = self.server(id)?.base.name.clone();
-        let mut rng = self.account.rng("server", &name, "delete");
-        let slow = context.faults.slow_factor(context.now, context.target());
-        let lasts = Span((self.account.profile.delete.draw(&mut rng).0 as f64 * slow) as u64);
+        let lasts = self.account.deletion_time(context, "server", &name);
         let linger = self.account.lag(context, "server", &name, "linger");
         let server = self.store.servers.get_mut(&id).expect("it was found");
         assert_ne!(server.status, HetznerStatus::Deleting, "it would be locked");
@@ -184,7 +110,7 @@ impl FakeHetzner {
         context: &mut VendorContext<'_>,
         id: u64,
         command: &str,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         self.server(id)?;
         self.unlocked(id)?;
         let fields = HetznerFields::read(&context.request.body)?;
@@ -199,7 +125,7 @@ impl FakeHetzner {
             "detach_from_network" => self.detach(context, id, &fields)?,
             "add_to_placement_group" => self.join_group(context, id, &fields)?,
             "remove_from_placement_group" => self.leave_group(context, id),
-            _ => return Err(no_such_method()),
+            _ => return Err(refusal::no_such_method()),
         };
         Ok(self.one_action(context, action))
     }
@@ -211,7 +137,7 @@ impl FakeHetzner {
         command: &'static str,
         to: HetznerStatus,
     ) -> u64 {
-        let slow = context.faults.slow_factor(context.now, context.target());
+        let lasts = context.slowed(POWER);
         let server = self.store.servers.get_mut(&id).expect("it was found");
         server.turn += 1;
         server.status = match (to, server.status) {
@@ -225,7 +151,6 @@ impl FakeHetzner {
             turn,
             to,
         };
-        let lasts = Span((POWER.0 as f64 * slow) as u64);
         self.begin(context.now, command, &[("server", id)], lasts, effect)
     }
 
@@ -253,7 +178,7 @@ impl FakeHetzner {
         context: &mut VendorContext<'_>,
         id: u64,
         fields: &HetznerFields,
-    ) -> HetznerResult<u64> {
+    ) -> VendorResult<u64> {
         let server = self.store.servers.get_mut(&id).expect("it was found");
         let delete = fields.flag("delete", server.base.protected)?;
         let rebuild = fields.flag("rebuild", server.rebuild_protected)?;

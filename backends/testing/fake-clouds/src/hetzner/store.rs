@@ -71,6 +71,47 @@ pub(super) enum HetznerEvent {
     Down { server: u64, turn: u32 },
 }
 
+/// The kinds of objects that clients create.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum HetznerKind {
+    Server,
+    Volume,
+    Network,
+    Firewall,
+    SshKey,
+    PlacementGroup,
+    PrimaryIp,
+}
+
+impl HetznerKind {
+    pub(super) const ALL: [Self; 7] = [
+        Self::Server,
+        Self::Volume,
+        Self::Network,
+        Self::Firewall,
+        Self::SshKey,
+        Self::PlacementGroup,
+        Self::PrimaryIp,
+    ];
+
+    /// The name of the collection in paths and lists.
+    pub(super) fn plural(self) -> &'static str {
+        match self {
+            Self::Server => "servers",
+            Self::Volume => "volumes",
+            Self::Network => "networks",
+            Self::Firewall => "firewalls",
+            Self::SshKey => "ssh_keys",
+            Self::PlacementGroup => "placement_groups",
+            Self::PrimaryIp => "primary_ips",
+        }
+    }
+
+    pub(super) fn singular(self) -> &'static str {
+        self.plural().trim_end_matches('s')
+    }
+}
+
 /// The common part of all objects.
 #[derive(Debug, Clone)]
 pub(super) struct HetznerObject {
@@ -230,6 +271,43 @@ impl HetznerStore {
         FIRST_ID + self.ids
     }
 
+    /// The objects of a kind, in the order of their creation.
+    pub(super) fn objects(&self, kind: HetznerKind) -> Vec<&HetznerObject> {
+        match kind {
+            HetznerKind::Server => self.servers.values().map(|it| &it.base).collect(),
+            HetznerKind::Volume => self.volumes.values().map(|it| &it.base).collect(),
+            HetznerKind::Network => self.networks.values().map(|it| &it.base).collect(),
+            HetznerKind::Firewall => self.firewalls.values().map(|it| &it.base).collect(),
+            HetznerKind::SshKey => self.keys.values().map(|it| &it.base).collect(),
+            HetznerKind::PlacementGroup => self.groups.values().map(|it| &it.base).collect(),
+            HetznerKind::PrimaryIp => self.primary_ips.values().map(|it| &it.base).collect(),
+        }
+    }
+
+    pub(super) fn object_mut(&mut self, kind: HetznerKind, id: u64) -> Option<&mut HetznerObject> {
+        Some(match kind {
+            HetznerKind::Server => &mut self.servers.get_mut(&id)?.base,
+            HetznerKind::Volume => &mut self.volumes.get_mut(&id)?.base,
+            HetznerKind::Network => &mut self.networks.get_mut(&id)?.base,
+            HetznerKind::Firewall => &mut self.firewalls.get_mut(&id)?.base,
+            HetznerKind::SshKey => &mut self.keys.get_mut(&id)?.base,
+            HetznerKind::PlacementGroup => &mut self.groups.get_mut(&id)?.base,
+            HetznerKind::PrimaryIp => &mut self.primary_ips.get_mut(&id)?.base,
+        })
+    }
+
+    pub(super) fn remove(&mut self, kind: HetznerKind, id: u64) {
+        match kind {
+            HetznerKind::Server => self.servers.retain(|other, _| *other != id),
+            HetznerKind::Volume => self.volumes.retain(|other, _| *other != id),
+            HetznerKind::Network => self.networks.retain(|other, _| *other != id),
+            HetznerKind::Firewall => self.firewalls.retain(|other, _| *other != id),
+            HetznerKind::SshKey => self.keys.retain(|other, _| *other != id),
+            HetznerKind::PlacementGroup => self.groups.retain(|other, _| *other != id),
+            HetznerKind::PrimaryIp => self.primary_ips.retain(|other, _| *other != id),
+        }
+    }
+
     /// All servers but those whose creation failed.
     pub(super) fn machines(&self) -> Vec<SimulatedMachine> {
         let servers = self.servers.values();
@@ -266,40 +344,19 @@ impl HetznerStore {
 
     /// All objects, in the order of their creation.
     pub(super) fn things(&self) -> Vec<FakeCloudObject> {
-        let thing = |kind: &str, base: &HetznerObject| FakeCloudObject {
-            kind: kind.to_owned(),
-            id: base.id,
-            name: base.name.clone(),
-            labels: base.labels.clone(),
-            state: String::new(),
-            private: Vec::new(),
-            user_data: None,
-        };
-        let servers = self.servers.values().map(|server| FakeCloudObject {
-            state: server.status.word().to_owned(),
-            private: server.nets.iter().map(|net| net.address).collect(),
-            user_data: server.user_data.clone(),
-            ..thing("server", &server.base)
-        });
-        let mut all: Vec<FakeCloudObject> = servers.collect();
-        all.extend(self.networks.values().map(|it| thing("network", &it.base)));
-        all.extend(
-            self.firewalls
-                .values()
-                .map(|it| thing("firewall", &it.base)),
-        );
-        all.extend(self.volumes.values().map(|it| thing("volume", &it.base)));
-        all.extend(self.keys.values().map(|it| thing("ssh_key", &it.base)));
-        all.extend(
-            self.groups
-                .values()
-                .map(|it| thing("placement_group", &it.base)),
-        );
-        all.extend(
-            self.primary_ips
-                .values()
-                .map(|it| thing("primary_ip", &it.base)),
-        );
+        let mut all = Vec::new();
+        for kind in HetznerKind::ALL {
+            for base in self.objects(kind) {
+                let mut thing = FakeCloudObject::named(kind.singular(), base.id, &base.name);
+                thing.labels = base.labels.clone();
+                if let Some(server) = self.servers.get(&base.id) {
+                    thing.state = server.status.word().to_owned();
+                    thing.private = server.nets.iter().map(|net| net.address).collect();
+                    thing.user_data = server.user_data.clone();
+                }
+                all.push(thing);
+            }
+        }
         all.sort_by_key(|thing| thing.id);
         all
     }

@@ -87,7 +87,7 @@ fn a_new_server_runs_after_its_actions() {
         (&actions[1]["progress"], actions.as_array().map(Vec::len)),
         (&json!(100), Some(2))
     );
-    let things = project.cloud.things(project.now);
+    let things = project.cloud.at(project.now).things();
     let thing = things
         .iter()
         .find(|thing| thing.kind == "server")
@@ -118,13 +118,13 @@ fn the_name_of_a_deleted_server_can_be_used_again() {
     let actions = project.get(&format!("/servers/actions?id={deletion}"));
     assert_eq!(actions["actions"][0]["status"], "success");
     assert!(
-        project.cloud.things(project.now).is_empty(),
+        project.cloud.at(project.now).things().is_empty(),
         "its addresses are deleted, too"
     );
     let second = project.server("a");
     assert_ne!(first, second);
     assert_eq!(
-        project.cloud.made()[&("server".to_owned(), "a".to_owned())],
+        project.cloud.account().made()[&("server".to_owned(), "a".to_owned())],
         2
     );
 }

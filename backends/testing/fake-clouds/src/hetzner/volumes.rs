@@ -2,36 +2,26 @@
 
 use super::catalog::{HetznerLocation, LOCATIONS};
 use super::reference::chosen;
-use super::refusal::{HetznerFields, HetznerRefusal, HetznerResult};
-use super::store::{HetznerEffect, HetznerVolume};
-use super::{FakeHetzner, VendorContext, labels, listing};
-use crate::wire::VendorResponse;
+use super::refusal::{self, HetznerFields};
+use super::store::{HetznerEffect, HetznerKind, HetznerVolume};
+use super::{FakeHetzner, VendorContext, labels};
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
 impl FakeHetzner {
-    pub(super) fn list_volumes(
-        &self,
-        context: &VendorContext<'_>,
-    ) -> HetznerResult<VendorResponse> {
-        let all = self.store.volumes.values();
-        let all = all.map(|it| (it.base.listed, self.show_volume(it)));
-        let all = self.account.listed(context, "volumes", all);
-        listing::answer(context.request, "volumes", &["name", "status"], all)
-    }
-
-    fn volume(&self, id: u64) -> HetznerResult<&HetznerVolume> {
+    fn volume(&self, id: u64) -> VendorResult<&HetznerVolume> {
         let found = self.store.volumes.get(&id);
-        found.ok_or_else(|| HetznerRefusal::not_found("volume", id))
+        found.ok_or_else(|| refusal::not_found("volume", id))
     }
 
     /// Returns a volume that is neither being created nor attached.
-    fn free_volume(&self, id: u64) -> HetznerResult<&HetznerVolume> {
+    fn free_volume(&self, id: u64) -> VendorResult<&HetznerVolume> {
         if self.locked(("volume", id)) {
-            return Err(HetznerRefusal::locked("volume"));
+            return Err(refusal::locked("volume"));
         }
         if self.server_of(id).is_some() {
             let why = "the volume is attached to a server";
-            return Err(HetznerRefusal::new(422, "service_error", why));
+            return Err(VendorRefusal::coded(422, "service_error", why));
         }
         self.volume(id)
     }
@@ -41,16 +31,11 @@ impl FakeHetzner {
         Some(all.find(|it| it.volumes.contains(&volume))?.base.id)
     }
 
-    pub(super) fn get_volume(&self, id: u64) -> HetznerResult<VendorResponse> {
-        let shown = self.show_volume(self.volume(id)?);
-        Ok(VendorResponse::new(200, json!({"volume": shown})))
-    }
-
     /// The limits of name and size are from the API reference, "Create a Volume".
     pub(super) fn create_volume(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> HetznerResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let (name, gib) = (fields.name(64)?, fields.number("size")?);
         if !(10..=10_240).contains(&gib) {
@@ -58,8 +43,7 @@ impl FakeHetzner {
         }
         let location = chosen(&fields, "location", LOCATIONS.iter(), |it| (it.id, it.name))?;
         let labels = labels::read(&fields)?.unwrap_or_default();
-        let all = self.store.volumes.values().map(|it| &it.base);
-        self.unused(all, &name, "volume", None)?;
+        self.unused(HetznerKind::Volume, &name, None)?;
         let base = self.base(context, "volume", name, labels);
         let on = [("volume", base.id)];
         let action = self.begin_short(context, "create_volume", &on, HetznerEffect::Nothing);
@@ -77,30 +61,13 @@ impl FakeHetzner {
         Ok(VendorResponse::new(201, body))
     }
 
-    pub(super) fn update_volume(
-        &mut self,
-        context: &VendorContext<'_>,
-        id: u64,
-    ) -> HetznerResult<VendorResponse> {
-        let fields = HetznerFields::read(&context.request.body)?;
-        let (name, labels) = Self::renamed(&fields, &self.volume(id)?.base)?;
-        let all = self.store.volumes.values().map(|it| &it.base);
-        self.unused(all, &name, "volume", Some(id))?;
-        let base = &mut self.store.volumes.get_mut(&id).expect("it was found").base;
-        (base.name, base.labels) = (name, labels);
-        self.get_volume(id)
-    }
-
     pub(super) fn delete_volume(
         &mut self,
         context: &mut VendorContext<'_>,
         id: u64,
-    ) -> HetznerResult<VendorResponse> {
-        let shown = self.show_volume(self.free_volume(id)?);
-        let volume = self.store.volumes.remove(&id).expect("it was found");
-        self.account
-            .keep_listed(context, "volume", "volumes", &volume.base.name, shown);
-        Ok(VendorResponse::nothing())
+    ) -> VendorResult<VendorResponse> {
+        self.free_volume(id)?;
+        self.delete_object(context, HetznerKind::Volume, id)
     }
 
     /// Returns the volumes that a new server names.
@@ -108,7 +75,7 @@ impl FakeHetzner {
         &self,
         fields: &HetznerFields,
         location: &HetznerLocation,
-    ) -> HetznerResult<Vec<u64>> {
+    ) -> VendorResult<Vec<u64>> {
         let ids = fields.numbers("volumes")?;
         for id in &ids {
             if self.free_volume(*id)?.location.id != location.id {
@@ -118,7 +85,7 @@ impl FakeHetzner {
         Ok(ids)
     }
 
-    fn show_volume(&self, volume: &HetznerVolume) -> Value {
+    pub(super) fn show_volume(&self, volume: &HetznerVolume) -> Value {
         let (base, id) = (&volume.base, volume.base.id);
         let status = if self.locked(("volume", id)) {
             "creating"

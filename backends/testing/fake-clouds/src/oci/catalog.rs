@@ -1,8 +1,7 @@
 //! What the tenancy is offered: regions, availability domains, shapes, images, limits and prices.
 
 use super::{OciCall, no_operation};
-use crate::json_cloud::{JsonRefusal, JsonResult};
-use crate::wire::VendorResponse;
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_model::catalog::regions;
 use serde_json::{Value, json};
@@ -73,11 +72,11 @@ impl OciCall<'_, '_> {
     }
 
     /// Every image OCID of the region exists, so that manifests for real tenancies can be rehearsed.
-    pub(super) fn image(&self, id: &str) -> JsonResult<Value> {
+    pub(super) fn image(&self, id: &str) -> VendorResult<Value> {
         if id.starts_with("ocid1.image.") && self.is_here(id) {
             Ok(json!({"id": id, "lifecycleState": "AVAILABLE"}))
         } else {
-            Err(JsonRefusal::new(404, "The image was not found."))
+            Err(VendorRefusal::new(404, "The image was not found."))
         }
     }
 
@@ -96,7 +95,7 @@ impl OciCall<'_, '_> {
     }
 
     /// Each domain allows as many OCPUs as the account allows machines.
-    fn availability(&self) -> JsonResult<VendorResponse> {
+    fn availability(&self) -> VendorResult<VendorResponse> {
         let domain = self.required("availabilityDomain")?;
         let here = self
             .store
@@ -114,7 +113,7 @@ impl OciCall<'_, '_> {
         Ok(VendorResponse::new(200, body))
     }
 
-    pub(super) fn catalog(&self, path: &[&str]) -> JsonResult<VendorResponse> {
+    pub(super) fn catalog(&self, path: &[&str]) -> VendorResult<VendorResponse> {
         let all = match path {
             ["tenancies", _, "regionSubscriptions"] => {
                 let all = regions(ProviderKind::Oci).iter();

@@ -1,8 +1,7 @@
 //! Public DNS zones. Every compartment has the same ones.
 
 use super::{OciCall, no_operation};
-use crate::json_cloud::{JsonRefusal, JsonResult};
-use crate::wire::VendorResponse;
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -28,16 +27,16 @@ impl Default for OciZones {
 }
 
 impl OciZones {
-    fn records(&mut self, zone: &str) -> JsonResult<&mut Vec<Value>> {
+    fn records(&mut self, zone: &str) -> VendorResult<&mut Vec<Value>> {
         let records = self.0.get_mut(zone.trim_start_matches(ID_PREFIX));
-        records.ok_or_else(|| JsonRefusal::new(404, "The zone was not found."))
+        records.ok_or_else(|| VendorRefusal::new(404, "The zone was not found."))
     }
 
     pub(super) fn route(
         &mut self,
         call: &OciCall<'_, '_>,
         path: &[&str],
-    ) -> JsonResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         match (call.context.request.method.as_str(), path) {
             ("GET", []) => {
                 call.required("compartmentId")?;
@@ -47,8 +46,8 @@ impl OciZones {
                 call.fields.text("compartmentId")?;
                 let name = call.fields.text("name")?;
                 if self.0.contains_key(name) {
-                    let taken = JsonRefusal::new(409, "The zone exists.");
-                    return Err(taken.with_code("NotAuthorizedOrResourceAlreadyExists"));
+                    let code = "NotAuthorizedOrResourceAlreadyExists";
+                    return Err(VendorRefusal::coded(409, code, "The zone exists."));
                 }
                 self.0.extend([new_zone(name)]);
                 Ok(VendorResponse::new(201, show(name)))

@@ -2,7 +2,7 @@
 
 use super::{GROUP, OciCall, STATE, catalog, items, text};
 use crate::account::MachineShortage;
-use crate::json_cloud::{JsonRefusal, JsonResult};
+use crate::wire::{VendorRefusal, VendorResult};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use ipnet::Ipv4Net;
@@ -11,25 +11,25 @@ use serde_json::{Value, json};
 
 const METADATA_BYTES: usize = 32_000;
 
-fn check_size(gib: &Value) -> JsonResult<()> {
+fn check_size(gib: &Value) -> VendorResult<()> {
     match gib.as_u64() {
         None | Some(50..=32_768) => Ok(()),
-        Some(_) => Err(JsonRefusal::new(400, "A volume has 50 to 32768 GB.")),
+        Some(_) => Err(VendorRefusal::new(400, "A volume has 50 to 32768 GB.")),
     }
 }
 
-fn refusal(shortage: MachineShortage) -> JsonRefusal {
+fn refusal(shortage: MachineShortage) -> VendorRefusal {
     match shortage {
         MachineShortage::Quota => {
-            JsonRefusal::new(400, "A service limit is exceeded.").with_code("LimitExceeded")
+            VendorRefusal::coded(400, "LimitExceeded", "A service limit is exceeded.")
         }
-        MachineShortage::SoldOut(_) => JsonRefusal::new(500, "Out of host capacity."),
+        MachineShortage::SoldOut(_) => VendorRefusal::new(500, "Out of host capacity."),
     }
 }
 
 impl OciCall<'_, '_> {
     /// Checks the shape and the domain of a launch request, and returns the instance's size.
-    fn shape_config(&self) -> JsonResult<Value> {
+    fn shape_config(&self) -> VendorResult<Value> {
         let (name, domain) = (
             self.fields.text("shape")?,
             self.fields.text("availabilityDomain")?,
@@ -58,7 +58,7 @@ impl OciCall<'_, '_> {
         }
     }
 
-    fn new_vnic(&mut self, details: &Value) -> JsonResult<Value> {
+    fn new_vnic(&mut self, details: &Value) -> VendorResult<Value> {
         let subnet = self.available("subnet", text(details, "subnetId"))?;
         let groups = items(&details["nsgIds"]);
         for group in groups {
@@ -79,7 +79,7 @@ impl OciCall<'_, '_> {
         )
     }
 
-    pub(super) fn launch(&mut self) -> JsonResult<Value> {
+    pub(super) fn launch(&mut self) -> VendorResult<Value> {
         self.fields.text("compartmentId")?;
         let order = self.body.clone();
         let mut body = self.given(
@@ -139,12 +139,12 @@ impl OciCall<'_, '_> {
         Ok(instance.body.clone())
     }
 
-    pub(super) fn create_volume(&mut self, body: Value) -> JsonResult<Value> {
+    pub(super) fn create_volume(&mut self, body: Value) -> VendorResult<Value> {
         check_size(&body["sizeInGBs"])?;
         Ok(self.add("volume", body).body.clone())
     }
 
-    fn attach(&mut self, instance: &str, volume: &str) -> JsonResult<Value> {
+    fn attach(&mut self, instance: &str, volume: &str) -> VendorResult<Value> {
         self.available("volume", volume)?;
         let compartment = self.get("instance", instance)?.body["compartmentId"].clone();
         let body = json!({
@@ -154,25 +154,25 @@ impl OciCall<'_, '_> {
         Ok(self.add("volumeAttachment", body).body.clone())
     }
 
-    pub(super) fn attach_volume(&mut self) -> JsonResult<Value> {
+    pub(super) fn attach_volume(&mut self) -> VendorResult<Value> {
         let body = self.body.clone();
         self.attach(text(&body, "instanceId"), text(&body, "volumeId"))
     }
 
-    pub(super) fn switch(&mut self, id: &str, action: &str) -> JsonResult<Value> {
+    pub(super) fn switch(&mut self, id: &str, action: &str) -> VendorResult<Value> {
         let done = self.context.now + self.context.slowed(Span::from_secs(20));
         let instance = self.get("instance", id)?;
         let (during, after) = match (action, instance.text(STATE)) {
             ("START", "STOPPED") | ("RESET" | "SOFTRESET", "RUNNING") => ("STARTING", "RUNNING"),
             ("STOP" | "SOFTSTOP", "RUNNING") => ("STOPPING", "STOPPED"),
-            (_, state) => return Err(JsonRefusal::new(409, format!("The instance is {state}."))),
+            (_, state) => return Err(VendorRefusal::new(409, format!("The instance is {state}."))),
         };
         instance.body[STATE] = during.into();
         instance.pending = Some((done, json!({ STATE: after })));
         Ok(instance.body.clone())
     }
 
-    pub(super) fn terminate(&mut self, id: &str) -> JsonResult<Value> {
+    pub(super) fn terminate(&mut self, id: &str) -> VendorResult<Value> {
         let done = self.context.now + self.context.slowed(Span::from_secs(15));
         let preserve = self
             .context

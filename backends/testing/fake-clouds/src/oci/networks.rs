@@ -1,22 +1,23 @@
 //! VCNs with their parts and security rules. An object cannot be deleted while another one refers to it.
 
 use super::{GROUP, OciCall, STATE, items, no_operation, text};
-use crate::json_cloud::{JsonObject, JsonRefusal, JsonResult};
+use crate::json_cloud::JsonObject;
+use crate::wire::{VendorRefusal, VendorResult};
 use ipnet::Ipv4Net;
 use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
 impl OciCall<'_, '_> {
     /// Returns an object that the request refers to, if it is ready for use.
-    pub(super) fn available(&mut self, kind: &str, id: &str) -> JsonResult<Value> {
+    pub(super) fn available(&mut self, kind: &str, id: &str) -> VendorResult<Value> {
         let object = self.get(kind, id)?;
         match object.text(STATE) {
             "AVAILABLE" => Ok(object.body.clone()),
-            state => Err(JsonRefusal::new(409, format!("The {kind} is {state}."))),
+            state => Err(VendorRefusal::new(409, format!("The {kind} is {state}."))),
         }
     }
 
-    pub(super) fn create_network_object(&mut self, kind: &'static str) -> JsonResult<Value> {
+    pub(super) fn create_network_object(&mut self, kind: &'static str) -> VendorResult<Value> {
         self.fields.text("compartmentId")?;
         let mut body = self.given("displayName freeformTags vcnId cidrBlock cidrBlocks isEnabled");
         let range = |value: &Value| value.as_str()?.parse::<Ipv4Net>().ok();
@@ -64,7 +65,7 @@ impl OciCall<'_, '_> {
         Ok(object.body.clone())
     }
 
-    pub(super) fn update(&mut self, kind: &str, id: &str) -> JsonResult<Value> {
+    pub(super) fn update(&mut self, kind: &str, id: &str) -> VendorResult<Value> {
         for group in self.fields.texts("nsgIds")? {
             self.available(GROUP, &group)?;
         }
@@ -90,12 +91,12 @@ impl OciCall<'_, '_> {
         Ok(body)
     }
 
-    pub(super) fn delete(&mut self, kind: &str, id: &str) -> JsonResult<Value> {
+    pub(super) fn delete(&mut self, kind: &str, id: &str) -> VendorResult<Value> {
         let body = self.get(kind, id)?.body.clone();
         let reference = body["id"].to_string();
         let mut others = self.store.objects.iter().filter(|it| it.id != id);
         if let Some(user) = others.find(|it| it.body.to_string().contains(&reference)) {
-            return Err(JsonRefusal::new(409, format!("{} uses {id}.", user.id)));
+            return Err(VendorRefusal::new(409, format!("{} uses {id}.", user.id)));
         }
         let ids = ["id", "defaultRouteTableId", "defaultSecurityListId"].map(|it| text(&body, it));
         self.store
@@ -104,7 +105,7 @@ impl OciCall<'_, '_> {
         Ok(Value::Null)
     }
 
-    pub(super) fn add_rules(&mut self, id: &str) -> JsonResult<Value> {
+    pub(super) fn add_rules(&mut self, id: &str) -> VendorResult<Value> {
         self.available(GROUP, id)?;
         for rule in self.fields.objects("securityRules")? {
             let is_inbound = rule.text("direction")? == "INGRESS";
@@ -125,7 +126,7 @@ impl OciCall<'_, '_> {
         Ok(json!({ "securityRules": added }))
     }
 
-    pub(super) fn remove_rules(&mut self, id: &str) -> JsonResult<Value> {
+    pub(super) fn remove_rules(&mut self, id: &str) -> VendorResult<Value> {
         let ids = self.fields.given_list("securityRuleIds")?.to_vec();
         if let Some(rules) = self.get(GROUP, id)?.hidden["rules"].as_array_mut() {
             rules.retain(|rule| !ids.contains(&rule["id"]));

@@ -2,8 +2,8 @@
 
 use super::FakeOpenStack;
 use super::ids::uuid;
-use super::refusal::{OpenStackRefusal, OpenStackResult};
-use crate::wire::{VendorRequest, VendorResponse};
+use super::refusal;
+use crate::wire::{VendorRefusal, VendorRequest, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
 pub(super) const REGION: &str = "RegionOne";
@@ -111,7 +111,7 @@ impl FakeOpenStack {
         request: &VendorRequest,
         method: &str,
         parts: &[&str],
-    ) -> OpenStackResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let mut all = IMAGES.iter().map(|(id, name)| image(*id, name));
         match (method, parts) {
             ("GET", ["images"]) => {
@@ -122,10 +122,10 @@ impl FakeOpenStack {
             }
             ("GET", ["images", id]) => {
                 let found = all.find(|image| image["id"] == *id);
-                let found = found.ok_or_else(|| OpenStackRefusal::not_found("Image", id))?;
+                let found = found.ok_or_else(|| refusal::not_found("Image", id))?;
                 Ok(VendorResponse::new(200, found))
             }
-            (_, _) => Err(OpenStackRefusal::of(404, "Not Found")),
+            (_, _) => Err(VendorRefusal::new(404, "Not Found")),
         }
     }
 }

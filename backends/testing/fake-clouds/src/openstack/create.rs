@@ -3,11 +3,11 @@
 use super::FakeOpenStack;
 use super::catalog::{FLAVORS, REGION, has_image};
 use super::ids::uuid;
-use super::refusal::{OpenStackFields, OpenStackRefusal, OpenStackResult};
+use super::refusal::OpenStackFields;
 use super::server_state::{OpenStackServer, OpenStackServerState};
 use crate::account::{MachineShortage, VendorContext};
 use crate::faults::VendorFaultTarget;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use quorate_manifest::time::{Span, Time};
@@ -41,12 +41,12 @@ const NO_NETWORK: &str = "Failed to allocate the network(s), not rescheduling.";
 
 const NO_HOST: &str = "No valid host was found. There are not enough hosts available.";
 
-fn refused<T>(status: u16, message: impl Into<String>) -> OpenStackResult<T> {
-    Err(OpenStackRefusal::of(status, message))
+fn refused<T>(status: u16, message: impl Into<String>) -> VendorResult<T> {
+    Err(VendorRefusal::new(status, message))
 }
 
 /// Names have letters, digits and `-_:. `; both have at most 255 characters.
-pub(super) fn metadata(given: &Value) -> OpenStackResult<BTreeMap<String, String>> {
+pub(super) fn metadata(given: &Value) -> VendorResult<BTreeMap<String, String>> {
     let mut found = BTreeMap::new();
     for (name, value) in given.as_object().into_iter().flatten() {
         let allowed = |letter: char| letter.is_ascii_alphanumeric() || "-_:. ".contains(letter);
@@ -61,7 +61,7 @@ pub(super) fn metadata(given: &Value) -> OpenStackResult<BTreeMap<String, String
     Ok(found)
 }
 
-fn user_data(given: Option<&str>) -> OpenStackResult<Option<String>> {
+fn user_data(given: Option<&str>) -> VendorResult<Option<String>> {
     let Some(text) = given else {
         return Ok(None);
     };
@@ -83,7 +83,7 @@ fn volumes(mapping: &Value) -> Vec<u64> {
 }
 
 /// Checks the image of a new server, and returns the size of its boot volume, if it has one.
-fn boot_volume(given: &Value) -> OpenStackResult<Option<u64>> {
+fn boot_volume(given: &Value) -> VendorResult<Option<u64>> {
     let mut all = given["block_device_mapping_v2"]
         .as_array()
         .into_iter()
@@ -103,7 +103,7 @@ impl FakeOpenStack {
     pub(super) fn create_server(
         &mut self,
         context: &mut VendorContext<'_>,
-    ) -> OpenStackResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let fields = OpenStackFields::read(&context.request.body)?;
         let Some(given) = fields.get("server").cloned() else {
             return fields.wrong("server", "is missing");
@@ -154,7 +154,7 @@ impl FakeOpenStack {
     }
 
     /// Checks a request. Everything that it names must exist.
-    fn order(&self, given: &Value) -> OpenStackResult<OpenStackServer> {
+    fn order(&self, given: &Value) -> VendorResult<OpenStackServer> {
         let names = given.as_object().into_iter().flatten();
         let mut names = names.map(|(name, _)| name.as_str());
         if let Some(name) = names.find(|name| !PROPERTIES.contains(name)) {
@@ -209,7 +209,7 @@ impl FakeOpenStack {
     }
 
     /// What a server is to be connected with: ports that no other server has, or networks.
-    fn interfaces(&self, wanted: &Value) -> OpenStackResult<Vec<Value>> {
+    fn interfaces(&self, wanted: &Value) -> VendorResult<Vec<Value>> {
         let mut found = Vec::new();
         for one in wanted.as_array().into_iter().flatten() {
             let (id, network) = (&one["port"], &one["uuid"]);
@@ -240,7 +240,7 @@ impl FakeOpenStack {
     }
 
     /// The ids of the security groups that the ports of a new server get.
-    fn wanted_groups(&self, given: &Value) -> OpenStackResult<Value> {
+    fn wanted_groups(&self, given: &Value) -> VendorResult<Value> {
         let mut found = Vec::new();
         for group in given["security_groups"].as_array().into_iter().flatten() {
             let name = group["name"].as_str().unwrap_or_default();

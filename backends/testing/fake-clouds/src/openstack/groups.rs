@@ -1,7 +1,7 @@
 //! Security groups and their rules.
 
 use super::FakeOpenStack;
-use super::refusal::{OpenStackRefusal, OpenStackResult};
+use crate::wire::{VendorRefusal, VendorResult};
 use serde_json::{Value, json};
 
 /// The fields that make two rules the same.
@@ -22,7 +22,7 @@ pub(super) fn has_group(port: &Value, id: &Value) -> bool {
 }
 
 impl FakeOpenStack {
-    pub(super) fn check_groups(&self, port: &Value) -> OpenStackResult<()> {
+    pub(super) fn check_groups(&self, port: &Value) -> VendorResult<()> {
         let groups = port["security_groups"].as_array().into_iter().flatten();
         for id in groups {
             self.object("security_group", id)?;
@@ -55,9 +55,9 @@ impl FakeOpenStack {
         }
     }
 
-    pub(super) fn check_rule(&self, rule: &Value) -> OpenStackResult<()> {
+    pub(super) fn check_rule(&self, rule: &Value) -> VendorResult<()> {
         self.object("security_group", &rule["security_group_id"])?;
-        let invalid = |why: &str| Err(OpenStackRefusal::of(400, why));
+        let invalid = |why: &str| Err(VendorRefusal::new(400, why));
         let peer = rule["remote_ip_prefix"].as_str().unwrap_or_default();
         let family = if peer.contains(':') { "IPv6" } else { "IPv4" };
         if !peer.is_empty() && rule["ethertype"] != family {
@@ -81,7 +81,7 @@ impl FakeOpenStack {
         }
         let mut others = self.store.all("security_group_rule");
         if others.any(|other| SAME.iter().all(|name| other[*name] == rule[*name])) {
-            Err(OpenStackRefusal::named(
+            Err(VendorRefusal::coded(
                 409,
                 "SecurityGroupRuleExists",
                 "Security group rule already exists.",

@@ -3,9 +3,8 @@
 use super::FakeOpenStack;
 use super::catalog::REGION;
 use super::ids::uuid;
-use super::refusal::{OpenStackRefusal, OpenStackResult};
 use crate::account::VendorContext;
-use crate::wire::{VendorRequest, VendorResponse};
+use crate::wire::{VendorRefusal, VendorRequest, VendorResponse, VendorResult};
 use quorate_manifest::time::Span;
 use quorate_model::random::hash_name;
 use serde_json::{Value, json};
@@ -48,7 +47,7 @@ impl FakeOpenStack {
         context: &VendorContext<'_>,
         method: &str,
         parts: &[&str],
-    ) -> OpenStackResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let host = context.request.headers.get("host");
         let catalogue = catalogue(host.map_or("localhost", String::as_str));
         match (method, parts) {
@@ -72,7 +71,7 @@ impl FakeOpenStack {
                 let shown = json!({"catalog": catalogue, "links": {}});
                 Ok(VendorResponse::new(200, shown))
             }
-            (_, _) => Err(OpenStackRefusal::of(404, "Not Found")),
+            (_, _) => Err(VendorRefusal::new(404, "Not Found")),
         }
     }
 }

@@ -2,10 +2,10 @@
 
 use super::FakeOpenStack;
 use super::groups::has_group;
-use super::refusal::{OpenStackRefusal, OpenStackResult};
+use super::refusal;
 use super::routers::is_interface;
 use crate::account::VendorContext;
-use crate::wire::{VendorRequest, VendorResponse};
+use crate::wire::{VendorRefusal, VendorRequest, VendorResponse, VendorResult};
 use ipnet::Ipv4Net;
 use serde_json::{Value, json};
 
@@ -69,14 +69,14 @@ fn blank(kind: &str) -> Value {
 }
 
 /// Sets the fields of a request, which must be known.
-fn set(kind: &str, object: &mut Value, given: &Value) -> OpenStackResult<()> {
+fn set(kind: &str, object: &mut Value, given: &Value) -> VendorResult<()> {
     let allowed = blank(kind);
     let given = given.as_object();
-    let given = given.ok_or_else(|| OpenStackRefusal::of(400, "Unable to find the resource"))?;
+    let given = given.ok_or_else(|| VendorRefusal::new(400, "Unable to find the resource"))?;
     for (name, value) in given {
         if allowed.get(name).is_none() {
             let why = format!("Unrecognized attribute(s) '{name}'");
-            return Err(OpenStackRefusal::of(400, why));
+            return Err(VendorRefusal::new(400, why));
         }
         object[name.as_str()] = value.clone();
     }
@@ -84,16 +84,16 @@ fn set(kind: &str, object: &mut Value, given: &Value) -> OpenStackResult<()> {
     if description.is_some_and(|text| text.chars().count() <= 255) {
         Ok(())
     } else {
-        Err(OpenStackRefusal::of(
+        Err(VendorRefusal::new(
             400,
             "Invalid input for description. Reason: it exceeds maximum length of 255.",
         ))
     }
 }
 
-fn body(request: &VendorRequest) -> OpenStackResult<Value> {
+fn body(request: &VendorRequest) -> VendorResult<Value> {
     serde_json::from_slice(&request.body)
-        .map_err(|_| OpenStackRefusal::of(400, "The body is not valid JSON."))
+        .map_err(|_| VendorRefusal::new(400, "The body is not valid JSON."))
 }
 
 /// `network` in `networks`.
@@ -107,8 +107,8 @@ impl FakeOpenStack {
         context: &mut VendorContext<'_>,
         method: &str,
         parts: &[&str],
-    ) -> OpenStackResult<VendorResponse> {
-        let unknown = || OpenStackRefusal::of(404, "The resource could not be found.");
+    ) -> VendorResult<VendorResponse> {
+        let unknown = || VendorRefusal::new(404, "The resource could not be found.");
         let (collection, rest) = parts.split_first().ok_or_else(unknown)?;
         let mut known = KINDS.iter();
         let kind = known.find(|(path, _)| path == collection);
@@ -145,9 +145,9 @@ impl FakeOpenStack {
         Ok(VendorResponse::new(status, json!({ kind: shown })))
     }
 
-    pub(super) fn object(&self, kind: &str, id: &Value) -> OpenStackResult<&Value> {
+    pub(super) fn object(&self, kind: &str, id: &Value) -> VendorResult<&Value> {
         let found = self.store.get(kind, id);
-        found.ok_or_else(|| OpenStackRefusal::not_found(kind, id.as_str().unwrap_or("None")))
+        found.ok_or_else(|| refusal::not_found(kind, id.as_str().unwrap_or("None")))
     }
 
     /// Objects with what belongs to them.
@@ -167,7 +167,7 @@ impl FakeOpenStack {
         shown
     }
 
-    pub(super) fn create(&mut self, kind: &'static str, given: &Value) -> OpenStackResult<Value> {
+    pub(super) fn create(&mut self, kind: &'static str, given: &Value) -> VendorResult<Value> {
         let mut object = blank(kind);
         set(kind, &mut object, given)?;
         match kind {
@@ -192,7 +192,7 @@ impl FakeOpenStack {
     }
 
     /// Creates rules of security groups, all or none.
-    fn create_rules(&mut self, all: &[Value]) -> OpenStackResult<VendorResponse> {
+    fn create_rules(&mut self, all: &[Value]) -> VendorResult<VendorResponse> {
         let kind = RULE;
         let mut made: Vec<Value> = Vec::new();
         for given in all {
@@ -212,7 +212,7 @@ impl FakeOpenStack {
         ))
     }
 
-    fn update(&mut self, kind: &str, id: &Value, given: &Value) -> OpenStackResult<Value> {
+    fn update(&mut self, kind: &str, id: &Value, given: &Value) -> VendorResult<Value> {
         let mut object = self.object(kind, id)?.clone();
         set(kind, &mut object, given)?;
         if kind == "port" {
@@ -243,11 +243,11 @@ impl FakeOpenStack {
         used.then_some(name)
     }
 
-    fn delete(&mut self, kind: &str, id: &Value) -> OpenStackResult<()> {
+    fn delete(&mut self, kind: &str, id: &Value) -> VendorResult<()> {
         self.object(kind, id)?;
         if let Some(name) = self.obstacle(kind, id) {
             let why = format!("Unable to complete operation on {kind} {id}. It is in use.");
-            return Err(OpenStackRefusal::named(409, name, why));
+            return Err(VendorRefusal::coded(409, name, why));
         }
         match kind {
             "network" => self.store.remove("subnet", |it| it["network_id"] == *id),
@@ -261,12 +261,12 @@ impl FakeOpenStack {
         Ok(())
     }
 
-    fn complete_subnet(&self, subnet: &mut Value) -> OpenStackResult<()> {
+    fn complete_subnet(&self, subnet: &mut Value) -> VendorResult<()> {
         let network = self.object("network", &subnet["network_id"])?;
         let text = subnet["cidr"].as_str().unwrap_or_default();
         let Ok(block) = text.parse::<Ipv4Net>() else {
             let why = format!("Invalid input for cidr. Reason: '{text}' is not a valid IP subnet.");
-            return Err(OpenStackRefusal::of(400, why));
+            return Err(VendorRefusal::new(400, why));
         };
         let others = self.store.all("subnet");
         let mut others = others.filter(|other| other["network_id"] == network["id"]);
@@ -278,7 +278,7 @@ impl FakeOpenStack {
         };
         if others.any(meets) {
             let why = format!("Requested subnet with cidr: {block} overlaps with another subnet.");
-            return Err(OpenStackRefusal::named(400, "InvalidInput", why));
+            return Err(VendorRefusal::coded(400, "InvalidInput", why));
         }
         if subnet["gateway_ip"] == "" {
             subnet["gateway_ip"] = json!(block.hosts().next());

@@ -1,7 +1,7 @@
 //! Ports and floating addresses.
 
 use super::FakeOpenStack;
-use super::refusal::{OpenStackRefusal, OpenStackResult};
+use crate::wire::{VendorRefusal, VendorResult};
 use ipnet::Ipv4Net;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -9,7 +9,7 @@ use std::net::Ipv4Addr;
 
 impl FakeOpenStack {
     /// The next free address of a network, with its subnet.
-    fn free_address(&self, network: &Value) -> OpenStackResult<(Value, Ipv4Addr)> {
+    fn free_address(&self, network: &Value) -> VendorResult<(Value, Ipv4Addr)> {
         let ports = self.store.all("port");
         let ports = ports.filter(|port| port["network_id"] == *network);
         let fixed = ports.map(|port| &port["fixed_ips"][0]["ip_address"]);
@@ -30,11 +30,11 @@ impl FakeOpenStack {
         });
         free.ok_or_else(|| {
             let why = format!("No more IP addresses available on network {network}.");
-            OpenStackRefusal::named(409, "IpAddressGenerationFailure", why)
+            VendorRefusal::coded(409, "IpAddressGenerationFailure", why)
         })
     }
 
-    pub(super) fn complete_port(&self, port: &mut Value) -> OpenStackResult<()> {
+    pub(super) fn complete_port(&self, port: &mut Value) -> VendorResult<()> {
         self.object("network", &port["network_id"])?;
         self.check_groups(port)?;
         let (subnet, address) = self.free_address(&port["network_id"])?;
@@ -44,11 +44,11 @@ impl FakeOpenStack {
         Ok(())
     }
 
-    pub(super) fn complete_floating_address(&self, floating: &mut Value) -> OpenStackResult<()> {
+    pub(super) fn complete_floating_address(&self, floating: &mut Value) -> VendorResult<()> {
         let network = floating["floating_network_id"].clone();
         if self.object("network", &network)?["router:external"] != true {
             let why = format!("Bad floatingip request: Network {network} is not external.");
-            return Err(OpenStackRefusal::named(400, "BadRequest", why));
+            return Err(VendorRefusal::coded(400, "BadRequest", why));
         }
         let (_, address) = self.free_address(&network)?;
         floating["floating_ip_address"] = json!(address);
@@ -59,7 +59,7 @@ impl FakeOpenStack {
         if !self.has_way_out(&port["network_id"]) {
             let why = "External network is not reachable from the subnet of the port.";
             let name = "ExternalGatewayForFloatingIPNotFound";
-            return Err(OpenStackRefusal::named(404, name, why));
+            return Err(VendorRefusal::coded(404, name, why));
         }
         floating["fixed_ip_address"] = port["fixed_ips"][0]["ip_address"].clone();
         Ok(())

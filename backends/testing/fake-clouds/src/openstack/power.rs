@@ -4,11 +4,10 @@
 //! Missing: soft reboots, locks, and shelved servers that stay on their host.
 
 use super::FakeOpenStack;
-use super::refusal::{OpenStackRefusal, OpenStackResult};
 use super::server_state::{OpenStackServerState, PowerTask};
 use super::servers::accepted;
 use crate::account::VendorContext;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use quorate_manifest::time::Span;
 use serde_json::Value;
 
@@ -38,7 +37,7 @@ impl FakeOpenStack {
         &mut self,
         context: &mut VendorContext<'_>,
         id: &str,
-    ) -> OpenStackResult<Option<VendorResponse>> {
+    ) -> VendorResult<Option<VendorResponse>> {
         let body: Value = serde_json::from_slice(&context.request.body).unwrap_or_default();
         let mut known = ACTIONS.into_iter();
         let Some((action, from, name, then)) = known.find(|it| body.get(it.0).is_some()) else {
@@ -46,7 +45,7 @@ impl FakeOpenStack {
         };
         let server = self.server(id)?;
         if action == "reboot" && body[action]["type"] != "HARD" {
-            return Err(OpenStackRefusal::of(
+            return Err(VendorRefusal::new(
                 400,
                 "Only a hard reboot can be simulated.",
             ));
@@ -59,7 +58,7 @@ impl FakeOpenStack {
         };
         if let Some(state) = conflict {
             let message = format!("Cannot '{action}' instance {id} while it is in {state}");
-            return Err(OpenStackRefusal::of(409, message));
+            return Err(VendorRefusal::new(409, message));
         }
         let task = PowerTask {
             name,

@@ -1,7 +1,7 @@
 //! Routers, which connect private networks with the external one.
 
 use super::FakeOpenStack;
-use super::refusal::{OpenStackRefusal, OpenStackResult};
+use crate::wire::{VendorRefusal, VendorResult};
 use serde_json::{Value, json};
 
 const INTERFACE: &str = "network:router_interface";
@@ -11,7 +11,7 @@ pub(super) fn is_interface(port: &Value) -> bool {
 }
 
 impl FakeOpenStack {
-    pub(super) fn check_gateway(&self, router: &Value) -> OpenStackResult<()> {
+    pub(super) fn check_gateway(&self, router: &Value) -> VendorResult<()> {
         let gateway = &router["external_gateway_info"]["network_id"];
         if gateway.is_null() {
             return Ok(());
@@ -19,7 +19,7 @@ impl FakeOpenStack {
         if self.object("network", gateway)?["router:external"] == true {
             Ok(())
         } else {
-            Err(OpenStackRefusal::of(
+            Err(VendorRefusal::new(
                 400,
                 format!("Bad router request: Network {gateway} is not an external network."),
             ))
@@ -42,7 +42,7 @@ impl FakeOpenStack {
         router: &Value,
         action: &str,
         body: &Value,
-    ) -> OpenStackResult<Value> {
+    ) -> VendorResult<Value> {
         self.object("router", router)?;
         let (subnet, port) = (&body["subnet_id"], &body["port_id"]);
         let meant = |it: &&Value| {
@@ -68,7 +68,7 @@ impl FakeOpenStack {
             }
             ("add_router_interface", Some(_)) => {
                 let why = "Bad router request: Router already has a port on subnet.";
-                Err(OpenStackRefusal::named(400, "BadRequest", why))
+                Err(VendorRefusal::coded(400, "BadRequest", why))
             }
             ("remove_router_interface", Some(port)) => {
                 let network = &port["network_id"];
@@ -79,19 +79,16 @@ impl FakeOpenStack {
                 if needed {
                     let why = "Router interface is required by one or more floating IPs.";
                     let name = "RouterInterfaceInUseByFloatingIP";
-                    return Err(OpenStackRefusal::named(409, name, why));
+                    return Err(VendorRefusal::coded(409, name, why));
                 }
                 self.store.remove("port", |it| it["id"] == port["id"]);
                 Ok(json!({"id": router, "port_id": port["id"]}))
             }
-            ("remove_router_interface", None) => Err(OpenStackRefusal::of(
+            ("remove_router_interface", None) => Err(VendorRefusal::new(
                 404,
                 "Router does not have an interface there.",
             )),
-            (_, _) => Err(OpenStackRefusal::of(
-                404,
-                "The resource could not be found.",
-            )),
+            (_, _) => Err(VendorRefusal::new(404, "The resource could not be found.")),
         }
     }
 }

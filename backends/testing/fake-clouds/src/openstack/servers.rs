@@ -3,12 +3,12 @@
 use super::FakeOpenStack;
 use super::catalog::{FLAVORS, OpenStackFlavor};
 use super::ids::{of_uuid, uuid};
-use super::refusal::{OpenStackFields, OpenStackRefusal, OpenStackResult};
+use super::refusal::{self, OpenStackFields};
 use super::server_state::{OpenStackServer, OpenStackServerState};
 use crate::account::VendorContext;
 use crate::key_fingerprint::fingerprint;
-use crate::wire::VendorResponse;
-use quorate_manifest::time::{Span, Time};
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
+use quorate_manifest::time::Time;
 use serde_json::{Map, Value, json};
 
 /// An answer to a request whose work goes on.
@@ -64,7 +64,7 @@ impl FakeOpenStack {
         context: &mut VendorContext<'_>,
         method: &str,
         parts: &[&str],
-    ) -> OpenStackResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         match (method, parts) {
             ("GET", ["flavors", "detail"]) => {
                 let all: Vec<_> = FLAVORS.iter().map(OpenStackFlavor::shown).collect();
@@ -93,15 +93,12 @@ impl FakeOpenStack {
                 // Names may have spaces, and nothing else that a URL encodes.
                 let name = name.replace("%20", " ");
                 if !self.has_key_pair(&name) {
-                    return Err(OpenStackRefusal::not_found("Keypair", &name));
+                    return Err(refusal::not_found("Keypair", &name));
                 }
                 self.store.remove("keypair", |pair| pair["name"] == *name);
                 Ok(VendorResponse::nothing())
             }
-            (_, _) => Err(OpenStackRefusal::of(
-                404,
-                "The resource could not be found.",
-            )),
+            (_, _) => Err(VendorRefusal::new(404, "The resource could not be found.")),
         }
     }
 
@@ -109,11 +106,11 @@ impl FakeOpenStack {
         &mut self,
         context: &VendorContext<'_>,
         id: &str,
-    ) -> OpenStackResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let server = self.server(id)?;
         if matches!(server.state, OpenStackServerState::Building(..)) {
             let why = "Cannot update metadata while the instance is building";
-            return Err(OpenStackRefusal::of(409, why));
+            return Err(VendorRefusal::new(409, why));
         }
         let (id, fields) = (server.id, OpenStackFields::read(&context.request.body)?);
         let Some(given) = fields.get("metadata") else {
@@ -124,9 +121,9 @@ impl FakeOpenStack {
         Ok(VendorResponse::new(200, json!({ "metadata": given })))
     }
 
-    pub(super) fn server(&self, id: &str) -> OpenStackResult<&OpenStackServer> {
+    pub(super) fn server(&self, id: &str) -> VendorResult<&OpenStackServer> {
         let found = of_uuid(id).and_then(|id| self.store.servers.get(&id));
-        found.ok_or_else(|| OpenStackRefusal::not_found("Instance", id))
+        found.ok_or_else(|| refusal::not_found("Instance", id))
     }
 
     /// Nova takes the name as a pattern; a part of it is one.
@@ -142,20 +139,18 @@ impl FakeOpenStack {
         &mut self,
         context: &mut VendorContext<'_>,
         id: &str,
-    ) -> OpenStackResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let server = self.server(id)?;
         let (id, failed) = (server.id, server.status() == "ERROR");
         if let OpenStackServerState::Deleting(_) = server.state {
             return Ok(VendorResponse::nothing());
         }
-        let mut rng = self.account.rng("server", &server.name, "delete");
-        let slow = context.faults.slow_factor(context.now, context.target());
-        let lasts = self.account.profile.delete.draw(&mut rng).0 as f64 * slow;
+        let lasts = self.account.deletion_time(context, "server", &server.name);
         if failed {
             // It is on no host.
             self.remove_server(id);
         } else if let Some(server) = self.store.servers.get_mut(&id) {
-            server.state = OpenStackServerState::Deleting(context.now + Span(lasts as u64));
+            server.state = OpenStackServerState::Deleting(context.now + lasts);
         }
         Ok(VendorResponse::nothing())
     }
@@ -165,7 +160,7 @@ impl FakeOpenStack {
         &mut self,
         context: &VendorContext<'_>,
         id: &str,
-    ) -> OpenStackResult<VendorResponse> {
+    ) -> VendorResult<VendorResponse> {
         let ports = self.server(id)?.ports.clone();
         let fields = OpenStackFields::read(&context.request.body)?;
         let (adds, group) = match (
@@ -174,11 +169,11 @@ impl FakeOpenStack {
         ) {
             (Some(group), None) => (true, group),
             (None, Some(group)) => (false, group),
-            (_, _) => return Err(OpenStackRefusal::of(400, "There is no such action")),
+            (_, _) => return Err(VendorRefusal::new(400, "There is no such action")),
         };
         let name = group.text("name")?;
         let found = self.group_named(name);
-        let found = found.ok_or_else(|| OpenStackRefusal::not_found("Security group", name))?;
+        let found = found.ok_or_else(|| refusal::not_found("Security group", name))?;
         for port in &ports {
             let port = self.store.get_mut("port", port);
             if let Some(groups) = port.and_then(|port| port["security_groups"].as_array_mut()) {
@@ -193,7 +188,7 @@ impl FakeOpenStack {
         self.store.all("keypair").any(|pair| pair["name"] == name)
     }
 
-    fn create_key_pair(&mut self, context: &VendorContext<'_>) -> OpenStackResult<VendorResponse> {
+    fn create_key_pair(&mut self, context: &VendorContext<'_>) -> VendorResult<VendorResponse> {
         let fields = OpenStackFields::read(&context.request.body)?;
         let Some(pair) = fields.object("keypair")? else {
             return fields.wrong("keypair", "is missing");
@@ -208,7 +203,7 @@ impl FakeOpenStack {
         };
         if self.has_key_pair(name) {
             let why = format!("Key pair '{name}' already exists.");
-            return Err(OpenStackRefusal::of(409, why));
+            return Err(VendorRefusal::new(409, why));
         }
         let shown = json!({
             "name": name,

@@ -159,7 +159,7 @@ impl OpenStackStore {
             .map(|(id, (kind, value))| {
                 let name = value["name"].as_str();
                 let name = name.or(value["floating_ip_address"].as_str());
-                thing(kind, *id, name.unwrap_or_default())
+                FakeCloudObject::named(kind, *id, name.unwrap_or_default())
             })
             .collect();
         all.extend(self.servers.values().map(|server| {
@@ -175,22 +175,10 @@ impl OpenStackStore {
                 private: addresses.filter_map(|it| it?.parse().ok()).collect(),
                 state: server.status().to_owned(),
                 user_data: server.user_data.clone(),
-                ..thing("server", server.id, &server.name)
+                ..FakeCloudObject::named("server", server.id, &server.name)
             }
         }));
         all.sort_by_key(|thing| thing.id);
         all
-    }
-}
-
-fn thing(kind: &str, id: u64, name: &str) -> FakeCloudObject {
-    FakeCloudObject {
-        kind: kind.to_owned(),
-        id,
-        name: name.to_owned(),
-        labels: BTreeMap::new(),
-        state: String::new(),
-        private: Vec::new(),
-        user_data: None,
     }
 }

@@ -48,9 +48,9 @@ pub(super) fn control(
         ("GET", "requests", _) => {
             VendorResponse::new(200, json!({"requests": world.requests.len()}))
         }
-        ("GET", "company", _) => VendorResponse::new(200, world.vendor.company_objects(now)),
+        ("GET", "company", _) => VendorResponse::new(200, world.vendor.at(now).company_objects()),
         ("GET", "machines", _) => {
-            let all = world.vendor.machines(now).into_iter().map(|it| {
+            let all = world.vendor.at(now).machines().into_iter().map(|it| {
                 json!({
                     "name": it.name, "public": it.public,
                     "private": it.private.first().map(|it| it.address),
@@ -60,7 +60,7 @@ pub(super) fn control(
             VendorResponse::new(200, json!({"machines": all.collect::<Vec<_>>()}))
         }
         ("GET", "things", _) => {
-            let all = world.vendor.things(now).into_iter().map(|thing| {
+            let all = world.vendor.at(now).things().into_iter().map(|thing| {
                 let FakeCloudObject {
                     kind,
                     id,

@@ -19,7 +19,7 @@ pub(super) async fn follow(shared: Arc<FakeCloudState>, host: Arc<dyn MachineHos
             Vec::new()
         } else {
             let now = shared.clock.now();
-            shared.world().vendor.machines(now)
+            shared.world().vendor.at(now).machines()
         };
         match next_change(wanted, &running) {
             Some(MachineChange::Start(machine)) => {

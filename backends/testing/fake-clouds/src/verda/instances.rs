@@ -2,9 +2,9 @@
 
 use super::offers;
 use crate::account::{MachineShortage, VendorContext};
-use crate::json_cloud::{JsonFields, JsonObject, JsonRefusal, JsonResult, JsonStore};
+use crate::json_cloud::{JsonFields, JsonObject, JsonStore};
 use crate::machines::SimulatedMachine;
-use crate::wire::VendorResponse;
+use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -18,14 +18,14 @@ pub(super) const KEY: &str = "key";
 /// The assumed duration of an action.
 const ACTION: Span = Span::from_secs(15);
 
-fn one_of<'a>(fields: &'a JsonFields, name: &str, known: &[&str]) -> JsonResult<&'a str> {
+fn one_of<'a>(fields: &'a JsonFields, name: &str, known: &[&str]) -> VendorResult<&'a str> {
     match fields.text(name)? {
         text if known.contains(&text) => Ok(text),
         _ => fields.wrong(name, "is not valid"),
     }
 }
 
-fn tags(fields: &JsonFields) -> JsonResult<BTreeMap<String, String>> {
+fn tags(fields: &JsonFields) -> VendorResult<BTreeMap<String, String>> {
     let mut all = BTreeMap::new();
     for tag in fields.objects("tags")? {
         let (key, value) = (
@@ -49,7 +49,7 @@ struct VolumeOrder {
 }
 
 impl VolumeOrder {
-    fn read(fields: &JsonFields, is_os: bool) -> JsonResult<Self> {
+    fn read(fields: &JsonFields, is_os: bool) -> VendorResult<Self> {
         if !is_os {
             one_of(fields, "type", &["NVMe"])?;
         }
@@ -62,7 +62,7 @@ impl VolumeOrder {
     }
 
     /// The system disk comes first. Unlike the vendor, the model has no default for it.
-    fn of_instance(fields: &JsonFields) -> JsonResult<Vec<Self>> {
+    fn of_instance(fields: &JsonFields) -> VendorResult<Vec<Self>> {
         let Some(system) = fields.object("os_volume")? else {
             return fields.wrong("os_volume", "is required by the simulation");
         };
@@ -94,7 +94,7 @@ pub(super) fn create_volume(
     store: &mut JsonStore,
     context: &mut VendorContext<'_>,
     fields: &JsonFields,
-) -> JsonResult<String> {
+) -> VendorResult<String> {
     let instance = fields.maybe_text("instance_id")?;
     if let Some(id) = instance {
         store.get(INSTANCE, id)?;
@@ -106,7 +106,7 @@ pub(super) fn create(
     store: &mut JsonStore,
     context: &mut VendorContext<'_>,
     fields: &JsonFields,
-) -> JsonResult<String> {
+) -> VendorResult<String> {
     let (name, machine_type) = (fields.text("hostname")?, fields.text("instance_type")?);
     let mut types = offers::instance_types().into_iter();
     let Some(offer) = types.find(|it| it["instance_type"] == machine_type) else {
@@ -130,8 +130,8 @@ pub(super) fn create(
     let have = store.all(INSTANCE).count();
     let build = store.build(context, [location, location, machine_type], name, have);
     let (ready, succeeds) = build.map_err(|shortage| match shortage {
-        MachineShortage::Quota => JsonRefusal::new(402, "The balance is too low."),
-        MachineShortage::SoldOut(_) => JsonRefusal::new(503, "There is no capacity."),
+        MachineShortage::Quota => VendorRefusal::new(402, "The balance is too low."),
+        MachineShortage::SoldOut(_) => VendorRefusal::new(503, "There is no capacity."),
     })?;
     let tags = labels
         .iter()
@@ -167,7 +167,7 @@ pub(super) fn act(
     store: &mut JsonStore,
     context: &mut VendorContext<'_>,
     fields: &JsonFields,
-) -> JsonResult<VendorResponse> {
+) -> VendorResult<VendorResponse> {
     let action = one_of(
         fields,
         "action",
@@ -210,7 +210,7 @@ pub(super) fn act(
 }
 
 /// Without `volume_ids`, the system disk goes to the trash. Volumes that are not deleted are detached.
-fn release_volumes(store: &mut JsonStore, instance: &str, fields: &JsonFields) -> JsonResult<()> {
+fn release_volumes(store: &mut JsonStore, instance: &str, fields: &JsonFields) -> VendorResult<()> {
     let named = fields.texts("volume_ids")?;
     if fields.flag("delete_permanently", false)? {
         store

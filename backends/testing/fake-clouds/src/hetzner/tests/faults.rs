@@ -149,7 +149,7 @@ fn a_share_of_builds_fails() {
         project.server(&format!("s{nth}"));
     }
     project.wait(600);
-    let things = project.cloud.things(project.now);
+    let things = project.cloud.at(project.now).things();
     let failed = things
         .iter()
         .filter(|thing| thing.state == "unknown")

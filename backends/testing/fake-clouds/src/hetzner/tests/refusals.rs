@@ -114,7 +114,7 @@ fn missing_objects_are_not_found() {
     let (status, response) = project.ask("GET", "/actions", &Value::Null);
     assert_eq!((status, code(&response)), (410, "deprecated_api_endpoint"));
     assert!(
-        project.cloud.things(project.now).is_empty(),
+        project.cloud.at(project.now).things().is_empty(),
         "nothing was created"
     );
 }

@@ -1,0 +1,146 @@
+//! The operations that all kinds of objects share: list, get, rename and delete.
+
+use super::labels::{self, HetznerLabels};
+use super::refusal::{self, HetznerFields};
+use super::store::{HetznerKind, HetznerObject};
+use super::{FakeHetzner, VendorContext, listing};
+use crate::wire::{VendorResponse, VendorResult};
+use serde_json::{Value, json};
+
+impl FakeHetzner {
+    /// The common part of a new object.
+    pub(super) fn base(
+        &mut self,
+        context: &mut VendorContext<'_>,
+        kind: &'static str,
+        name: String,
+        labels: HetznerLabels,
+    ) -> HetznerObject {
+        HetznerObject {
+            id: self.store.next_id(),
+            listed: self.account.register(context, kind, &name),
+            made: context.now,
+            protected: false,
+            name,
+            labels,
+        }
+    }
+
+    /// Refuses a name that another object of the kind has.
+    pub(super) fn unused(
+        &self,
+        kind: HetznerKind,
+        name: &str,
+        except: Option<u64>,
+    ) -> VendorResult<()> {
+        let mut all = self.store.objects(kind).into_iter();
+        if !all.any(|base| base.name == name && Some(base.id) != except) {
+            return Ok(());
+        }
+        let noun = if kind == HetznerKind::SshKey {
+            "SSH key"
+        } else {
+            kind.singular()
+        };
+        Err(refusal::taken(noun, "name"))
+    }
+
+    pub(super) fn object(&self, kind: HetznerKind, id: u64) -> VendorResult<&HetznerObject> {
+        let found = self.store.objects(kind).into_iter().find(|it| it.id == id);
+        found.ok_or_else(|| refusal::not_found(kind.singular(), id))
+    }
+
+    fn show_object(&self, kind: HetznerKind, id: u64) -> Value {
+        match kind {
+            HetznerKind::Server => self.show_server(id),
+            HetznerKind::Volume => self.show_volume(&self.store.volumes[&id]),
+            HetznerKind::Network => self.show_network(&self.store.networks[&id]),
+            HetznerKind::Firewall => self.show_firewall(&self.store.firewalls[&id]),
+            HetznerKind::SshKey => self.show_key(&self.store.keys[&id]),
+            HetznerKind::PlacementGroup => self.show_group(id),
+            HetznerKind::PrimaryIp => self.show_primary(&self.store.primary_ips[&id]),
+        }
+    }
+
+    pub(super) fn list_objects(
+        &self,
+        context: &VendorContext<'_>,
+        kind: HetznerKind,
+    ) -> VendorResult<VendorResponse> {
+        let filters: &[&str] = match kind {
+            HetznerKind::Server | HetznerKind::Volume => &["name", "status"],
+            HetznerKind::Network | HetznerKind::Firewall => &["name"],
+            HetznerKind::SshKey => &["name", "fingerprint"],
+            HetznerKind::PlacementGroup => &["name", "type"],
+            HetznerKind::PrimaryIp => &["name", "ip"],
+        };
+        let all = self.store.objects(kind).into_iter();
+        let all = all.map(|it| (it.listed, self.show_object(kind, it.id)));
+        let all = self.account.listed(context, kind.plural(), all);
+        listing::answer(context.request, kind.plural(), filters, all)
+    }
+
+    pub(super) fn get_object(&self, kind: HetznerKind, id: u64) -> VendorResult<VendorResponse> {
+        self.object(kind, id)?;
+        let (key, shown) = (kind.singular(), self.show_object(kind, id));
+        Ok(VendorResponse::new(200, json!({ key: shown })))
+    }
+
+    /// Returns the name and the labels that an object has after an update.
+    pub(super) fn name_and_labels(
+        &self,
+        fields: &HetznerFields,
+        kind: HetznerKind,
+        id: u64,
+    ) -> VendorResult<(String, HetznerLabels)> {
+        let base = self.object(kind, id)?;
+        let name = match fields.get("name") {
+            Some(_) => fields.name(128)?,
+            None => base.name.clone(),
+        };
+        let labels = labels::read(fields)?;
+        Ok((name, labels.unwrap_or_else(|| base.labels.clone())))
+    }
+
+    /// Sets the name and the labels, unless another object has the name.
+    pub(super) fn rename(
+        &mut self,
+        kind: HetznerKind,
+        id: u64,
+        name: String,
+        labels: HetznerLabels,
+    ) -> VendorResult<()> {
+        self.unused(kind, &name, Some(id))?;
+        let base = self.store.object_mut(kind, id).expect("it was found");
+        (base.name, base.labels) = (name, labels);
+        Ok(())
+    }
+
+    /// Updates an object of which only the name and the labels can change.
+    pub(super) fn update_object(
+        &mut self,
+        context: &VendorContext<'_>,
+        kind: HetznerKind,
+        id: u64,
+    ) -> VendorResult<VendorResponse> {
+        let fields = HetznerFields::read(&context.request.body)?;
+        let (name, labels) = self.name_and_labels(&fields, kind, id)?;
+        self.rename(kind, id, name, labels)?;
+        self.get_object(kind, id)
+    }
+
+    /// Deletes an object at once. Lists may still show it for a while.
+    pub(super) fn delete_object(
+        &mut self,
+        context: &mut VendorContext<'_>,
+        kind: HetznerKind,
+        id: u64,
+    ) -> VendorResult<VendorResponse> {
+        let name = self.object(kind, id)?.name.clone();
+        let shown = self.show_object(kind, id);
+        self.store.remove(kind, id);
+        self.account
+            .keep_listed(context, kind.singular(), kind.plural(), &name, shown);
+        Ok(VendorResponse::nothing())
+    }
+}
