@@ -166,6 +166,7 @@ fn plan(nodes: u32) -> Arc<Plan> {
                 },
                 desired: (kind == Kind::Peer).then(|| peer(node)),
                 reason: "absent".to_owned(),
+                deviation: None,
                 after: if nth == 0 {
                     Vec::new()
                 } else {

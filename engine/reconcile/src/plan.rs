@@ -14,6 +14,7 @@ mod index;
 mod interim_access;
 mod lost_volumes;
 mod overview;
+mod reasons;
 mod types;
 mod warnings;
 
@@ -25,4 +26,5 @@ pub use durations::{copy_duration, critical_path, deadline, expected_duration, r
 pub(crate) use interim_access::with_api_port;
 pub use lost_volumes::lost_volumes;
 pub use overview::{MachineGroup, PlanOverview};
+pub use reasons::{BlockCause, Deviation};
 pub use types::*;

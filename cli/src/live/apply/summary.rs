@@ -132,7 +132,8 @@ fn by_policy(undone: &[(String, ApiError)]) -> Vec<(BTreeSet<String>, &ApiError)
     groups
 }
 
-/// Messages of one policy differ only in the names of machines and the IDs of requests, which contain digits.
+/// Providers give a policy no uniform ID, so their messages are compared with each other. Those of one policy differ
+/// only in the names of machines and the IDs of requests, which contain digits.
 fn is_same_denial(one: &ApiError, other: &ApiError) -> bool {
     fn words(error: &ApiError) -> impl Iterator<Item = &str> {
         let words = error.detail.split_whitespace();

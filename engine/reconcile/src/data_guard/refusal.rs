@@ -60,6 +60,17 @@ impl DataRefusal {
         )
     }
 
+    /// Whether the remedy is an entry in `spec.volumes.mayLose` or `mayInterrupt`.
+    #[must_use]
+    pub fn lacks_consent(&self) -> bool {
+        !matches!(
+            self,
+            Self::Rebuilding(_)
+                | Self::AwaitsMove(_)
+                | Self::Database(_, DatabaseRefusal::NoReadinessProbe)
+        )
+    }
+
     /// The refusal, and what the user can do about it.
     #[must_use]
     pub fn with_way_out(&self, machine: &ResourceId) -> String {

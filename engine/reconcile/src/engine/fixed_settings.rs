@@ -20,9 +20,8 @@ impl Engine {
         observed: &Observation,
     ) -> Result<PlanCandidate, MeshFull> {
         let cluster = ResourceId::new(&self.task.manifest.metadata.name);
-        let held = refused.iter().map(|setting| BlockedResource {
-            resource: cluster.clone(),
-            reason: format!("{setting}: {}", setting.fix()),
+        let held = refused.iter().map(|setting| {
+            BlockedResource::new(cluster.clone(), format!("{setting}: {}", setting.fix()))
         });
         Ok(PlanCandidate {
             desired: Some(self.clone().desired(observed, &mut Vec::new())?),
@@ -41,9 +40,9 @@ impl Engine {
 mod tests {
     use super::*;
     use crate::engine::Preview;
+    use quorate_fixtures::manifest;
     use quorate_manifest::manifest::{CniName, Manifest};
     use quorate_model::fixed_settings::changed_fixed_settings;
-    use quorate_model::fixtures::manifest;
     use quorate_model::graph::Desired;
     use quorate_model::topology::{Topology, TopologyInputs};
     use std::sync::Arc;

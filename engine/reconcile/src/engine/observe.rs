@@ -53,6 +53,7 @@ pub(super) fn read_step(verb: Verb, adapter: AdapterId, resource: ResourceId, ki
         adapter,
         desired: None,
         reason: "observe the current state".to_owned(),
+        deviation: None,
         after: Vec::new(),
         settled: Vec::new(),
         reversible: Reversibility::ReadOnly,

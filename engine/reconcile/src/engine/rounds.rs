@@ -2,11 +2,12 @@
 
 use super::{Engine, EnginePhase, Mode};
 use crate::journal::JournalEntry;
-use crate::plan::Plan;
+use crate::plan::{BlockCause, Plan};
 use crate::seam::{Effect, EngineExit, Notice};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::observation::Observation;
+use std::collections::BTreeMap;
 
 /// After so many rounds that leave something undone, an apply ends.
 pub(super) const ROUNDS_MAX: u32 = 4;
@@ -78,16 +79,6 @@ impl Engine {
     /// The plan is empty. Resources that it holds are left undone; without any, this is
     /// convergence.
     pub(super) fn nothing_to_do(&mut self, now: Time, plan: &Plan, out: &mut Vec<Effect>) {
-        self.undone = plan
-            .held
-            .iter()
-            .map(|blocked| {
-                (
-                    blocked.resource.to_string(),
-                    ApiError::new(ErrorClass::Busy, &*blocked.reason),
-                )
-            })
-            .collect();
         if plan
             .held
             .iter()
@@ -102,10 +93,11 @@ impl Engine {
                 self.rounds = ROUNDS_MAX;
             }
         }
-        if !self.undone.is_empty() {
-            self.name_denied_providers();
+        if !plan.held.is_empty() {
+            self.report_blocked_resources(plan);
             return self.next_round(now, out);
         }
+        self.undone.clear();
         out.push(Effect::Notify(Notice::Converged));
         self.rounds = 0;
         self.last_plan = None;
@@ -118,14 +110,23 @@ impl Engine {
         }
     }
 
-    /// Reports a provider whose list a policy denies, instead of each resource that is blocked for that reason. A
-    /// command does not ask it again.
-    fn name_denied_providers(&mut self) {
+    /// Reports the blocked resources as undone. A provider whose list a policy denies stands for all resources that are
+    /// blocked for that reason. A command does not ask it again.
+    fn report_blocked_resources(&mut self, plan: &Plan) {
         let observed = self.observation.iter();
         let errors = observed.flat_map(Observation::unreachable_providers);
-        for (provider, error) in errors.filter(|(_, error)| is_denial(error)) {
-            self.undone
-                .retain(|(_, it)| is_denial(it) || !it.detail.contains(&error.detail));
+        let denied: BTreeMap<_, _> = errors.filter(|(_, error)| is_denial(error)).collect();
+        self.undone.clear();
+        for blocked in &plan.held {
+            if let BlockCause::UnreachableProvider(provider) = &blocked.cause
+                && denied.contains_key(provider.as_str())
+            {
+                continue;
+            }
+            let error = ApiError::new(ErrorClass::Busy, &*blocked.reason);
+            self.undone.push((blocked.resource.to_string(), error));
+        }
+        for (provider, error) in denied {
             self.undone
                 .push((format!("provider.{provider}"), error.clone()));
             self.rounds = ROUNDS_MAX;

@@ -43,9 +43,9 @@ impl TagUpdates {
         let mut outdated = outdated_resources(plan, desired, observed);
         outdated.retain(|(resource, _)| {
             let failure = self.failed.get(&resource.id);
-            plan.held.extend(failure.map(|(_, cause)| BlockedResource {
-                resource: resource.id.clone(),
-                reason: format!("the update of its tags has failed: {cause}"),
+            plan.held.extend(failure.map(|(_, cause)| {
+                let reason = format!("the update of its tags has failed: {cause}");
+                BlockedResource::new(resource.id.clone(), reason)
             }));
             failure.is_none()
         });
@@ -57,13 +57,10 @@ impl TagUpdates {
             plan.steps.extend(outdated.into_iter().map(update));
         } else if !outdated.is_empty() {
             let names = outdated.iter().map(|(it, _)| it.id.to_string()).collect();
-            plan.later.push(BlockedResource {
-                resource: ResourceId::new(&desired.topology.manifest.metadata.name),
-                reason: format!(
-                    "the tags of {} are updated after all other changes",
-                    list_names(&names)
-                ),
-            });
+            let names = list_names(&names);
+            let reason = format!("the tags of {names} are updated after all other changes");
+            let cluster = ResourceId::new(&desired.topology.manifest.metadata.name);
+            plan.later.push(BlockedResource::new(cluster, reason));
         }
     }
 
@@ -130,6 +127,7 @@ fn update((resource, keys): (&Arc<Resource>, &str)) -> Step {
         adapter: AdapterId::Provider(resource.provider.as_str().into()),
         desired: Some(Arc::clone(resource)),
         reason: format!("its tags differ from the manifest: {keys}"),
+        deviation: None,
         after: Vec::new(),
         settled: Vec::new(),
         reversible: reversibility(verb, kind),

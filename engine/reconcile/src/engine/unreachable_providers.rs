@@ -3,7 +3,7 @@
 //! Knows only whether a provider listed its resources.
 
 use super::{Engine, Preview};
-use crate::plan::{BlockedResource, Plan};
+use crate::plan::{BlockCause, BlockedResource, Plan};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::observation::Observation;
 use quorate_model::resource::{Resource, ResourceId};
@@ -47,5 +47,6 @@ pub(super) fn block_unreachable_providers(plan: &mut Plan, observed: &Observatio
         reason: format!(
             "the provider's API is unreachable ({error}), so the state of its resources is unknown"
         ),
+        cause: BlockCause::UnreachableProvider(name.to_owned()),
     }));
 }

@@ -36,6 +36,7 @@ fn step(resource: ResourceId, verb: Verb, adapter: AdapterId, after: &[u32]) -> 
         adapter,
         desired: None,
         reason: "absent".to_owned(),
+        deviation: None,
         after: after.to_vec(),
         settled: Vec::new(),
         reversible: Reversibility::Reversible,

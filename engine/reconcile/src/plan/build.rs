@@ -41,6 +41,7 @@ use super::data_effects;
 use super::draft::{PlanDraft, StepRef};
 use super::index::ObservationIndex;
 use super::lost_volumes::lost_volumes;
+use super::reasons::BlockReason;
 use crate::data_guard::DataGuard;
 use crate::quorum::{FailureTolerance, MemberChange};
 use backends::Rerouting;
@@ -130,7 +131,7 @@ struct PlanBuilder<'a> {
     needed_members: BTreeMap<&'a ResourceId, &'static str>,
     /// Why Kubernetes may not go to the desired version. Then nothing of it is installed or
     /// updated.
-    version_refusal: Option<String>,
+    version_refusal: Option<BlockReason>,
     /// Firewalls and peers that keep ports open until the end of the plan.
     ports_in_use: BTreeMap<ResourceId, PortsInUse>,
     data: DataPlan<'a>,
@@ -163,7 +164,8 @@ impl<'a> PlanBuilder<'a> {
             ports_in_use: BTreeMap::new(),
             index,
             version_refusal: version_refusal
-                .and_then(|(settings, cluster)| upgrade_refusal(cluster, &settings.version)),
+                .and_then(|(settings, cluster)| upgrade_refusal(cluster, &settings.version))
+                .map(BlockReason::from),
             draft: PlanDraft::default(),
         };
         build.version_refusal =

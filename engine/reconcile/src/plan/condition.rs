@@ -7,6 +7,7 @@
 mod repairs;
 
 use super::index::{ObservationIndex, unreachable_provider};
+use super::reasons::BlockReason;
 use crate::data_guard::DataGuard;
 use crate::quorum::FailureTolerance;
 use quorate_manifest::manifest::Role;
@@ -34,10 +35,14 @@ pub(super) enum MachineCondition {
     /// It is lost, for this reason: remove what is left of it, and create it again.
     Lost(String),
     /// Its state is not certain, for this reason: leave it alone.
-    Held(String),
+    Held(BlockReason),
 }
 
 impl MachineCondition {
+    pub(super) fn blocked(reason: impl Into<BlockReason>) -> Self {
+        Self::Held(reason.into())
+    }
+
     /// Whether this plan changes nothing on the machine, and cannot count on it.
     pub(super) fn is_blocked(&self) -> bool {
         matches!(self, Self::Held(_) | Self::Stopped | Self::Silent)
@@ -64,7 +69,7 @@ pub(super) fn conditions(
             }
             let reason = reason_to_keep_member(observed, &node.id)
                 .or_else(|| reason_to_keep_data(node, observed, index))
-                .map(str::to_owned)
+                .map(BlockReason::from)
                 .or_else(|| reason_to_keep_replicas(desired, node, observed, index, data_guard));
             (
                 node.id.clone(),
@@ -117,7 +122,7 @@ fn condition(
 ) -> MachineCondition {
     let existing = node.existing.as_deref();
     if let Some(other) = existing.and_then(|address| index.hosts.other_at(&node.id, address)) {
-        return MachineCondition::Held(address_of_another(desired, observed, node, other));
+        return MachineCondition::blocked(address_of_another(desired, observed, node, other));
     }
     if observed.answers(&node.id) {
         return MachineCondition::Fine;
@@ -125,7 +130,7 @@ fn condition(
     let prepared = observed.history.prepared.contains(&node.id);
     if node.existing.is_some() {
         return if prepared || observed.machines.contains_key(&node.id) {
-            MachineCondition::Held("the existing host is unreachable".to_owned())
+            MachineCondition::blocked("the existing host is unreachable")
         } else {
             MachineCondition::Unprepared
         };
@@ -134,7 +139,7 @@ fn condition(
         ProviderView::Unreachable(error) => {
             MachineCondition::Held(unreachable_provider(&node.provider, error))
         }
-        ProviderView::Absent if index.works(&node.id) => MachineCondition::Held(format!(
+        ProviderView::Absent if index.works(&node.id) => MachineCondition::blocked(format!(
             "{} does not list the machine, but the cluster reports it as healthy",
             node.provider
         )),
@@ -154,13 +159,13 @@ fn condition(
                 }
                 (MachineState::Stopped, _) => MachineCondition::Stopped,
                 (MachineState::Error, Some(outage)) if prepared && !is_spot => {
-                    MachineCondition::Held(outage.clone())
+                    MachineCondition::blocked(outage.clone())
                 }
                 (MachineState::Error, _)
                     if index.works(&node.id) || observed.login_error(&node.id).is_some() =>
                 {
                     let provider = &node.provider;
-                    MachineCondition::Held(format!(
+                    MachineCondition::blocked(format!(
                         "{provider} reports the machine as failed, but it is running"
                     ))
                 }
@@ -170,16 +175,16 @@ fn condition(
                 (MachineState::Building | MachineState::Running, _) if !prepared => {
                     MachineCondition::Unprepared
                 }
-                (MachineState::Building, _) => MachineCondition::Held(format!(
+                (MachineState::Building, _) => MachineCondition::blocked(format!(
                     "{} is starting or changing the machine",
                     node.provider
                 )),
                 (MachineState::Running, outage) => match (observed.login_error(&node.id), outage) {
-                    (Some(error), _) => MachineCondition::Held(format!(
+                    (Some(error), _) => MachineCondition::blocked(format!(
                         "Quorate cannot log in, so the machine is neither restarted nor replaced: {}",
                         error.detail
                     )),
-                    (None, Some(outage)) => MachineCondition::Held(outage.clone()),
+                    (None, Some(outage)) => MachineCondition::blocked(outage.clone()),
                     (None, None) => unreachable_machine(node, observed, index, is_spot),
                 },
             }
@@ -227,7 +232,7 @@ fn unreachable_machine(
     index: &ObservationIndex<'_>,
     is_spot: bool,
 ) -> MachineCondition {
-    let held = |why: &str| MachineCondition::Held(why.to_owned());
+    let held = |why: &str| MachineCondition::blocked(why);
     if index.works(&node.id) {
         return held("Quorate cannot reach the machine, but the cluster reports it as healthy");
     }
@@ -240,7 +245,7 @@ fn unreachable_machine(
                 "the machine is unreachable over SSH, but a peer has had a WireGuard handshake \
                  with it in the last three minutes",
             ),
-            LifeSign::Unknown(why) => MachineCondition::Held(format!(
+            LifeSign::Unknown(why) => MachineCondition::blocked(format!(
                 "the machine is unreachable over SSH, and its repair is blocked because {why}"
             )),
         };

@@ -4,6 +4,7 @@
 //! our labels is deleted. Static hosts are reset.
 
 use super::draft::{PlanDraft, StepRef};
+use super::reasons::{BlockCause, BlockReason};
 use super::{Plan, WaitCondition};
 use quorate_model::call::Verb;
 use quorate_model::observation::Observation;
@@ -23,10 +24,11 @@ pub fn destroy(observed: &Observation, hosts: &BTreeSet<ResourceId>) -> Plan {
             Ok(_) => remove_at_provider(&mut draft, observed, provider, &mut before),
             Err(error) => {
                 let id = ResourceId::new(format!("provider.{provider}"));
-                let why = format!(
+                let cause = BlockCause::UnreachableProvider(provider.clone());
+                let message = format!(
                     "the provider's API is unreachable ({error}), so its resources are not deleted"
                 );
-                draft.block(&id, why);
+                draft.block(&id, BlockReason { cause, message });
             }
         }
     }

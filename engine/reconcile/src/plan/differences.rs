@@ -1,16 +1,12 @@
 //! Says of each update which fields it changes, with their old and new values.
 
 use super::warnings::unclaimed_ports;
-use super::{Plan, Step};
-use quorate_model::call::Verb;
+use super::{Deviation, Plan, Step};
 use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
 use quorate_model::resource::{Kind, ResourceSpec};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The reason for an update, if the observation does not show what differs.
-pub(super) const DIFFERS: &str = "differs from the manifest";
 
 /// So many fields are named for a step.
 const MOST_NAMED: usize = 4;
@@ -22,8 +18,10 @@ const KEYS: [&str; 5] = ["role", "provider", "key", "port", "of"];
 /// fingerprint which was observed; without one, a reason stays as it is. The plan keeps its own fingerprint.
 /// Also adds the warnings that depend on the old values.
 pub fn name_differences(plan: &mut Plan, earlier: &[Desired], observed: &Observation) {
-    let updates = plan.steps.iter_mut().filter(|it| it.verb == Verb::Update);
-    for step in updates.filter(|step| step.reason.starts_with(DIFFERS)) {
+    for step in &mut plan.steps {
+        let Some(Deviation::Differs(named)) = &step.deviation else {
+            continue;
+        };
         let old = earlier.iter().find_map(|it| old_spec(step, it, observed));
         // The planner has named the rules of firewalls and the settings of Kubernetes.
         let specs = old
@@ -40,8 +38,11 @@ pub fn name_differences(plan: &mut Plan, earlier: &[Desired], observed: &Observa
         let Some(changes) = specs.and_then(|(old, new)| changes(old, &new.spec)) else {
             continue;
         };
-        let between = if step.reason == DIFFERS { ": " } else { ", " };
-        step.reason = format!("{}{between}{changes}", step.reason);
+        let all = match named {
+            Some(named) => format!("{named}, {changes}"),
+            None => changes,
+        };
+        step.set_deviation(Deviation::Differs(Some(all)));
     }
 }
 

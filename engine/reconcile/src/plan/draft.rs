@@ -4,6 +4,7 @@
 
 use super::adapters::{adapter_of, member_change};
 use super::durations::{deadline, expected_duration, reversibility};
+use super::reasons::{BlockReason, Deviation};
 use super::{BlockedResource, Plan, Reversibility, Step, WaitCondition};
 use crate::quorum::{FailureTolerance, MemberChange};
 use petgraph::Direction;
@@ -82,6 +83,18 @@ impl PlanDraft {
             Some(Arc::clone(resource)),
             why,
         )
+    }
+
+    /// Adds a step that corrects a deviation of a desired resource.
+    pub(super) fn correction(
+        &mut self,
+        verb: Verb,
+        resource: &Arc<Resource>,
+        deviation: Deviation,
+    ) -> StepRef {
+        let step = self.step(verb, resource, "");
+        self.graph[step].set_deviation(deviation);
+        step
     }
 
     /// Records that a step cannot be undone, although others of its kind can.
@@ -180,6 +193,7 @@ impl PlanDraft {
             adapter,
             desired,
             reason: why.to_owned(),
+            deviation: None,
             after: Vec::new(),
             settled: Vec::new(),
             reversible: reversibility(verb, kind),
@@ -371,27 +385,25 @@ impl PlanDraft {
     }
 
     /// Notes that a resource is left alone, and why.
-    pub(super) fn block(&mut self, resource: &ResourceId, reason: impl Into<String>) {
+    pub(super) fn block(&mut self, resource: &ResourceId, reason: impl Into<BlockReason>) {
+        let BlockReason { cause, message } = reason.into();
         self.held.push(BlockedResource {
             resource: resource.clone(),
-            reason: reason.into(),
+            reason: message,
+            cause,
         });
     }
 
     /// Notes that somebody else has closed a firewall further, and how.
     pub(super) fn respect_closed(&mut self, firewall: &ResourceId, difference: String) {
-        self.closed.push(BlockedResource {
-            resource: firewall.clone(),
-            reason: difference,
-        });
+        self.closed
+            .push(BlockedResource::new(firewall.clone(), difference));
     }
 
     /// Notes that maintenance comes later, and why.
     pub(super) fn postpone(&mut self, resource: ResourceId, reason: impl Into<String>) {
-        self.later.push(BlockedResource {
-            resource,
-            reason: reason.into(),
-        });
+        self.later
+            .push(BlockedResource::new(resource, reason.into()));
     }
 
     /// Puts the steps in topological order. Among steps that are ready, the one added first goes

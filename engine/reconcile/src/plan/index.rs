@@ -3,6 +3,7 @@
 //!
 //! Does not know what is desired.
 
+use super::reasons::{BlockCause, BlockReason};
 use quorate_model::call::{ApiError, NodeView, ProviderResource};
 use quorate_model::observation::{HostAddresses, Observation, ProviderView};
 use quorate_model::resource::ResourceId;
@@ -20,11 +21,14 @@ pub(super) struct ObservationIndex<'a> {
 }
 
 /// Why the resources of an unreachable provider are left alone.
-pub(super) fn unreachable_provider(provider: &str, error: &ApiError) -> String {
-    format!(
-        "the API of {provider} is unreachable ({}), so nothing is created or replaced there",
-        error.detail
-    )
+pub(super) fn unreachable_provider(provider: &str, error: &ApiError) -> BlockReason {
+    BlockReason {
+        cause: BlockCause::UnreachableProvider(provider.to_owned()),
+        message: format!(
+            "the API of {provider} is unreachable ({}), so nothing is created or replaced there",
+            error.detail
+        ),
+    }
 }
 
 impl<'a> ObservationIndex<'a> {

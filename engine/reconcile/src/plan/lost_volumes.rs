@@ -43,8 +43,7 @@ pub fn lost_volumes(observed: &Observation) -> Vec<BlockedResource> {
                  describe pod` shows that the volume no longer exists, {remedy}"
             )
         };
-        let resource = machine.clone();
-        BlockedResource { resource, reason }
+        BlockedResource::new(machine.clone(), reason)
     };
     lost.into_iter().map(describe).collect()
 }

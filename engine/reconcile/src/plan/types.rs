@@ -1,5 +1,6 @@
 //! A plan and its steps. Acyclic by construction: a step depends only on steps before it.
 
+use super::reasons::{BlockCause, Deviation};
 use crate::data_guard::{DataTolerance, Disruption};
 use crate::quorum::{FailureTolerance, MemberChange};
 use quorate_manifest::manifest::VolumeConsent;
@@ -85,6 +86,21 @@ pub struct BlockedResource {
     pub resource: ResourceId,
     /// The reason.
     pub reason: String,
+    /// The reason as a type. It is not serialized.
+    #[serde(skip)]
+    pub cause: BlockCause,
+}
+
+impl BlockedResource {
+    /// A resource whose cause is [`BlockCause::Other`].
+    #[must_use]
+    pub fn new(resource: ResourceId, reason: String) -> Self {
+        Self {
+            resource,
+            reason,
+            cause: BlockCause::Other,
+        }
+    }
 }
 
 /// One step of a plan.
@@ -103,6 +119,9 @@ pub struct Step {
     pub desired: Option<Arc<Resource>>,
     /// The reason in a few words, such as `absent` or `not in the manifest`.
     pub reason: String,
+    /// The reason as a type, if the resource is absent or differs. It is not serialized.
+    #[serde(skip)]
+    pub deviation: Option<Deviation>,
     /// Indices of the steps that must succeed first, in order. Each is below the step's own index.
     pub after: Vec<u32>,
     /// Indices of the steps that must end first, whether they succeed or fail. So one lost machine
@@ -152,6 +171,12 @@ impl Step {
     #[must_use]
     pub fn title(&self) -> String {
         [self.verb.name(), self.resource.as_str()].join(" ")
+    }
+
+    /// Makes a deviation the reason of this step.
+    pub(super) fn set_deviation(&mut self, deviation: Deviation) {
+        self.reason = deviation.to_string();
+        self.deviation = Some(deviation);
     }
 
     /// Whether it deletes a machine, or resets a static host.
@@ -306,6 +331,7 @@ mod tests {
             adapter: AdapterId::Machines,
             desired: None,
             reason: String::new(),
+            deviation: None,
             after: Vec::new(),
             settled: Vec::new(),
             reversible: Reversibility::ReadOnly,

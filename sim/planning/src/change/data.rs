@@ -2,7 +2,7 @@
 
 use super::minutes;
 use quorate_reconcile::data_guard::DataTolerance;
-use quorate_reconcile::plan::{BlockedResource, DataEffect, Plan, WaitCondition};
+use quorate_reconcile::plan::{BlockCause, DataEffect, Plan, WaitCondition};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeSet;
@@ -59,7 +59,8 @@ impl DataForecast {
         let tolerances = || plan.data_tolerance.iter().chain(later.clone());
         let least = tolerances().min_by_key(|tolerance| tolerance.writable);
         let durable = tolerances().map(|tolerance| tolerance.durable).min();
-        let held = plan.held.iter().filter(|held| is_for_data(held));
+        let held = plan.held.iter();
+        let held = held.filter(|it| it.cause == BlockCause::MissingVolumeConsent);
         let held: BTreeSet<String> = held.map(|it| it.resource.machine().to_string()).collect();
         let steps = plan.steps.iter();
         let copying = steps.filter(|step| step.until.and_then(WaitCondition::ends).is_some());
@@ -76,9 +77,4 @@ impl DataForecast {
             kept,
         }
     }
-}
-
-/// Each refusal of the guard for copies names the field that overrides it.
-fn is_for_data(held: &BlockedResource) -> bool {
-    held.reason.contains("spec.volumes.may")
 }

@@ -89,6 +89,7 @@ fn waiting(until: WaitCondition) -> Step {
         adapter: AdapterId::Machines,
         desired: None,
         reason: String::new(),
+        deviation: None,
         after: Vec::new(),
         settled: Vec::new(),
         reversible: Reversibility::ReadOnly,

@@ -150,7 +150,7 @@ pub(super) fn left_in_cluster(desired: &Desired, observed: &Observation) -> Vec<
             Some(_) => Vec::from_iter(addons.leftovers(name, &manifest.spec.addons)).join(", "),
             None => left_addon(manifest, name),
         };
-        (!reason.is_empty()).then_some(BlockedResource { resource, reason })
+        (!reason.is_empty()).then_some(BlockedResource::new(resource, reason))
     });
     left.collect()
 }

@@ -3,8 +3,8 @@
 mod ceph;
 
 use super::PlanBuilder;
-use crate::plan::differences::DIFFERS;
 use crate::plan::draft::StepRef;
+use crate::plan::reasons::Deviation;
 use crate::plan::{WaitCondition, expected_duration};
 use quorate_manifest::manifest::Role;
 use quorate_model::call::Verb;
@@ -28,10 +28,10 @@ impl PlanBuilder<'_> {
         };
         let change = match self.cluster().and_then(|cluster| cluster.storage) {
             Some(storage) if storage == resource.spec.fingerprint() => None,
-            Some(_) => Some((Verb::Update, DIFFERS)),
-            None => Some((Verb::Create, "absent")),
+            Some(_) => Some((Verb::Update, Deviation::Differs(None))),
+            None => Some((Verb::Create, Deviation::Absent(None))),
         };
-        let install = change.map(|(verb, why)| self.draft.step(verb, resource, why));
+        let install = change.map(|(verb, why)| self.draft.correction(verb, resource, why));
         let mut joins = self.draft.joins();
         joins.retain(|join| self.draft.get(*join).kind == Kind::Worker);
         let restart = self.restart_rook(install);

@@ -9,6 +9,7 @@ use crate::plan::WaitCondition;
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::StepRef;
 use crate::plan::durations::copy_duration;
+use crate::plan::reasons::BlockReason;
 use quorate_model::call::{Verb, VolumeSystem};
 use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeMap;
@@ -20,7 +21,7 @@ pub(super) struct DataPlan<'a> {
     /// The same after the removals of this plan.
     after_removals: Option<DataGuard<'a>>,
     /// Machines that are no longer desired and stay for their data, with the reason.
-    kept: BTreeMap<ResourceId, String>,
+    kept: BTreeMap<ResourceId, BlockReason>,
     /// The step with which the last machine with copies is back at work, or gone.
     last_turn: Option<StepRef>,
 }
@@ -36,8 +37,8 @@ impl<'a> DataPlan<'a> {
     }
 
     /// Why a machine that is no longer desired stays for its data.
-    pub(super) fn reason_to_keep(&self, machine: &ResourceId) -> Option<&str> {
-        self.kept.get(machine).map(String::as_str)
+    pub(super) fn reason_to_keep(&self, machine: &ResourceId) -> Option<&BlockReason> {
+        self.kept.get(machine)
     }
 
     /// The machines that stay for their data.
@@ -63,13 +64,13 @@ impl PlanBuilder<'_> {
     }
 
     /// Why a machine may not be drained for an upgrade, which comes before all removals.
-    pub(super) fn reason_not_to_drain(&self, machine: &ResourceId) -> Option<String> {
+    pub(super) fn reason_not_to_drain(&self, machine: &ResourceId) -> Option<BlockReason> {
         let why = self.reason_not_to_interrupt(self.data.copies.as_ref()?, machine);
         why.or_else(|| self.reason_to_drain_later(machine))
     }
 
     /// Why a machine may not be rebooted, which comes after them.
-    pub(super) fn reason_not_to_reboot(&self, machine: &ResourceId) -> Option<String> {
+    pub(super) fn reason_not_to_reboot(&self, machine: &ResourceId) -> Option<BlockReason> {
         self.reason_not_to_interrupt(self.data.after_removals.as_ref()?, machine)
     }
 
@@ -78,11 +79,11 @@ impl PlanBuilder<'_> {
         &self,
         copies: &DataGuard<'_>,
         machine: &ResourceId,
-    ) -> Option<String> {
+    ) -> Option<BlockReason> {
         let consent = &self.desired.topology.manifest.spec.volumes;
         let refusal = copies.allow(machine, Disruption::Interrupt, consent).err();
         let refusal = refusal.filter(|refusal| !refusal.passes())?;
-        Some(refusal.with_way_out(machine))
+        Some(BlockReason::from_refusal(&refusal, machine))
     }
 
     /// Finds the machines that cannot leave without harm to data, in the order in which they would.
@@ -111,10 +112,10 @@ impl PlanBuilder<'_> {
                 after.disrupt(&machine, disruption);
                 refusal.filter(|refusal| !refusal.passes())
             });
-            match unmovable.or_else(|| Some(refusal?.with_way_out(&machine))) {
+            match unmovable.or_else(|| Some(BlockReason::from_refusal(&refusal?, &machine))) {
                 None => copies = after,
                 Some(why) => {
-                    let why = format!("cannot be removed: {why}");
+                    let why = why.map_message(|why| format!("cannot be removed: {why}"));
                     self.data.kept.insert(machine, why);
                 }
             }
@@ -201,7 +202,8 @@ impl PlanBuilder<'_> {
                 self.draft.step_without_spec(Verb::Update, target, why);
             } else if copies.data().unread.is_none() && self.has_left(machine) {
                 if let Err(refusal) = copies.allow(machine, Disruption::Forget, consent) {
-                    let why = format!("its machine is gone: {}", refusal.with_way_out(machine));
+                    let why = BlockReason::from_refusal(&refusal, machine);
+                    let why = why.map_message(|why| format!("its machine is gone: {why}"));
                     self.draft.block(&id, why);
                     continue;
                 }

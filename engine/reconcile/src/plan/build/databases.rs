@@ -8,6 +8,7 @@ use crate::data_guard::{DataGuard, DataRefusal, Disruption};
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::StepRef;
 use crate::plan::durations::copy_duration;
+use crate::plan::reasons::BlockReason;
 use crate::plan::{Step, WaitCondition};
 use quorate_manifest::manifest::Role;
 use quorate_model::call::DatabaseRefusal;
@@ -15,21 +16,39 @@ use quorate_model::call::{ReplicaState, Verb};
 use quorate_model::resource::{Kind, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The order in which machines are removed. What was begun is finished first, because the others wait for it. Primaries
+/// come last, so that each is switched only once.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum LeavingRank {
+    /// The machine has no database replica.
+    NoReplica,
+    /// It is already drained, and still has a replica.
+    Drained,
+    /// All its replicas are already removed from their databases.
+    ReplicasRemoved,
+    /// It has replicas, but no primary.
+    Replica,
+    /// It has a primary.
+    Primary,
+}
+
 impl PlanBuilder<'_> {
-    /// The place of a machine among those that leave. What was begun is finished first, because the others wait
-    /// for it. Primaries come last, so that each is switched only once.
-    pub(super) fn leaving_rank(&self, machine: &ResourceId) -> u8 {
+    /// The place of a machine among those that leave.
+    pub(super) fn leaving_rank(&self, machine: &ResourceId) -> LeavingRank {
         let Some(data_guard) = &self.data.copies else {
-            return 0;
+            return LeavingRank::NoReplica;
         };
-        let has = |state| data_guard.replicas_on(machine).any(|it| it.state == state);
-        let mut replicas = data_guard.replicas_on(machine);
-        if !replicas.any(|replica| replica.state != ReplicaState::Retired) {
-            2 * u8::from(has(ReplicaState::Retired))
+        let states = || data_guard.replicas_on(machine).map(|it| it.state);
+        if states().next().is_none() {
+            LeavingRank::NoReplica
+        } else if states().all(|state| state == ReplicaState::Retired) {
+            LeavingRank::ReplicasRemoved
         } else if data_guard.is_drained(machine) {
-            1
+            LeavingRank::Drained
+        } else if states().any(|state| state == ReplicaState::Primary) {
+            LeavingRank::Primary
         } else {
-            3 + u8::from(has(ReplicaState::Primary))
+            LeavingRank::Replica
         }
     }
 
@@ -38,7 +57,7 @@ impl PlanBuilder<'_> {
         &self,
         data_guard: &DataGuard<'_>,
         machine: &ResourceId,
-    ) -> Option<String> {
+    ) -> Option<BlockReason> {
         let mut awaited = data_guard.awaited_machines(machine);
         if let Some(other) = awaited.find(|other| self.desired.get(other).is_some()) {
             return Some(waits_for(other));
@@ -52,11 +71,11 @@ impl PlanBuilder<'_> {
             DataRefusal::Database(_, DatabaseRefusal::NoSuccessor(_))
         );
         let lasts = !refusal.passes() || (lacks_node && !self.room_may_come(data_guard));
-        lasts.then(|| refusal.with_way_out(machine))
+        lasts.then(|| BlockReason::from_refusal(&refusal, machine))
     }
 
     /// Why a worker is not drained before another one, which was left drained with a replica of the same database.
-    pub(super) fn reason_to_drain_later(&self, machine: &ResourceId) -> Option<String> {
+    pub(super) fn reason_to_drain_later(&self, machine: &ResourceId) -> Option<BlockReason> {
         let data_guard = self.data.copies.as_ref()?;
         let is_control_plane = self.index.node(machine)?.control_plane;
         let other = data_guard.drained_earlier(machine);
@@ -236,6 +255,7 @@ fn database_names(data_guard: &DataGuard<'_>, machine: &ResourceId) -> String {
     quorate_manifest::text::list_names(&names.collect())
 }
 
-fn waits_for(other: &ResourceId) -> String {
+fn waits_for(other: &ResourceId) -> BlockReason {
     format!("its database has a replica on {other}, which is already drained and must finish first")
+        .into()
 }

@@ -6,8 +6,8 @@
 
 use super::PlanBuilder;
 use crate::plan::condition::MachineCondition;
-use crate::plan::differences::DIFFERS;
 use crate::plan::draft::StepRef;
+use crate::plan::reasons::Deviation;
 use quorate_manifest::manifest::Role;
 use quorate_manifest::time::Span;
 use quorate_model::call::Verb;
@@ -134,17 +134,23 @@ impl<'a> PlanBuilder<'a> {
     fn update_host_settings(&mut self, node: &Node) -> Option<StepRef> {
         let (settings, none) = (self.wanted_host_settings(node), NodeSettings::default());
         let reported = self.reported_host_settings(node).unwrap_or(&none);
-        let why = if is_unfinished(reported) {
-            "its last update did not finish".to_owned()
+        let changes = if is_unfinished(reported) {
+            None
         } else {
-            format!("{DIFFERS}: {}", settings.changes_since(reported)?)
+            Some(settings.changes_since(reported)?)
         };
         let resource = Arc::new(Resource {
             id: settings_id(node),
             provider: node.provider.clone(),
             spec: ResourceSpec::HostSettings { settings },
         });
-        Some(self.draft.step(Verb::Update, &resource, &why))
+        Some(if changes.is_some() {
+            self.draft
+                .correction(Verb::Update, &resource, Deviation::Differs(changes))
+        } else {
+            self.draft
+                .step(Verb::Update, &resource, "its last update did not finish")
+        })
     }
 
     fn wanted_host_settings(&self, node: &Node) -> NodeSettings {

@@ -95,7 +95,7 @@ impl PlanBuilder<'_> {
             return Some(format!("{other} must be healthy first"));
         }
         if let Some(why) = self.reason_not_to_reboot(machine) {
-            return Some(why);
+            return Some(why.message);
         }
         let waits = self.has_member(machine) && !self.may_restart(machine);
         waits.then(|| "etcd cannot tolerate a restart of this member now".to_owned())

@@ -8,6 +8,7 @@
 use super::PlanBuilder;
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::{Milestone, StepRef};
+use crate::plan::reasons::Deviation;
 use quorate_manifest::manifest::Role;
 use quorate_model::call::{ErrorClass, MemberView, Verb};
 use quorate_model::resource::{Kind, ResourceId};
@@ -235,7 +236,9 @@ impl<'a> PlanBuilder<'a> {
                 return self.draft.block(&id, refusal);
             }
             self.make_way_for(&id);
-            let add = self.draft.step(Verb::AddLearner, resource, "absent");
+            let add = self
+                .draft
+                .correction(Verb::AddLearner, resource, Deviation::Absent(None));
             self.after_needs(add, &id);
             for earlier in [init, steps.last_update, removed].into_iter().flatten() {
                 self.draft.after(add, earlier);

@@ -4,7 +4,7 @@
 //! decided in `quorate_model::mesh`.
 
 use super::PlanBuilder;
-use crate::plan::WaitCondition;
+use crate::plan::{Deviation, WaitCondition};
 use quorate_model::call::Verb;
 use quorate_model::mesh::links_fingerprint;
 use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
@@ -75,15 +75,16 @@ impl PlanBuilder<'_> {
     ) {
         let machine = resource.id.machine();
         let wanted = links_fingerprint(spec, mesh.peers, &machine);
-        let (verb, why) = match installed {
-            None => (Verb::Create, "absent"),
+        let draft = &mut self.draft;
+        let step = match installed {
+            None => draft.correction(Verb::Create, resource, Deviation::Absent(None)),
             Some(links) if links != wanted => {
-                (Verb::Update, "the tunnels differ from the current mesh")
+                let why = "the tunnels differ from the current mesh";
+                draft.step(Verb::Update, resource, why)
             }
-            Some(_) if mesh.changes => (Verb::Update, "the mesh will change"),
+            Some(_) if mesh.changes => draft.step(Verb::Update, resource, "the mesh will change"),
             Some(_) => return,
         };
-        let step = self.draft.step(verb, resource, why);
         if installed == Some(wanted) {
             self.draft.wait_until(step, WaitCondition::MeshChanged);
         }

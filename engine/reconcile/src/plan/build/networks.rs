@@ -1,9 +1,9 @@
 //! Networks and firewalls: created before the first machine in them, removed after the last one.
 
 use super::PlanBuilder;
-use crate::plan::differences::DIFFERS;
 use crate::plan::draft::Milestone;
 use crate::plan::index::unreachable_provider;
+use crate::plan::reasons::Deviation;
 use quorate_model::call::{ProviderResource, Verb};
 use quorate_model::drift::{closed_ports, drift, is_only_closed};
 use quorate_model::graph::{machines_in, provider_network};
@@ -28,7 +28,8 @@ impl PlanBuilder<'_> {
                 self.draft.block(&resource.id, reason);
             }
             ProviderView::Absent => {
-                self.draft.step(Verb::Create, resource, "absent");
+                self.draft
+                    .correction(Verb::Create, resource, Deviation::Absent(None));
             }
             ProviderView::Listed(listed) => {
                 let resource = self.interim_firewall(resource, listed);
@@ -49,12 +50,9 @@ impl PlanBuilder<'_> {
         let firewall = matches!(resource.spec, ResourceSpec::Firewall { .. });
         if listed.fingerprint != resource.spec.fingerprint() {
             // Says what opens and what closes.
-            let why = if firewall && !drift.is_empty() {
-                format!("{DIFFERS}: {fields}")
-            } else {
-                DIFFERS.to_owned()
-            };
-            self.draft.step(Verb::Update, resource, &why);
+            let fields = (firewall && !drift.is_empty()).then_some(fields);
+            self.draft
+                .correction(Verb::Update, resource, Deviation::Differs(fields));
         } else if is_only_closed(&resource.spec, listed) {
             self.draft.respect_closed(&resource.id, fields);
         } else if !drift.is_empty() {
@@ -146,8 +144,8 @@ impl PlanBuilder<'_> {
 #[cfg(test)]
 mod tests {
     use crate::plan::{Step, plan};
+    use quorate_fixtures::manifest;
     use quorate_manifest::manifest::Manifest;
-    use quorate_model::fixtures::manifest;
     use quorate_model::graph::Desired;
     use quorate_model::observation::Observation;
     use quorate_model::topology::{Topology, TopologyInputs};

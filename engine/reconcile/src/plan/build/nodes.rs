@@ -5,6 +5,7 @@ use crate::data_guard::Disruption;
 use crate::plan::WaitCondition;
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::{Milestone, StepRef};
+use crate::plan::reasons::Deviation;
 use quorate_manifest::manifest::Role;
 use quorate_model::call::Verb;
 use quorate_model::observation::ProviderView;
@@ -37,7 +38,9 @@ impl PlanBuilder<'_> {
                 }
                 MachineCondition::Missing => {
                     let forgotten = self.forget_storage_node(&node.id, &[]);
-                    Some(self.create_machine(node, "absent", forgotten.as_slice()))
+                    let (machine, why) = (self.desired(&node.id), Deviation::Absent(None));
+                    let create = self.draft.correction(Verb::Create, machine, why);
+                    Some(self.await_creation(node, create, forgotten.as_slice()))
                 }
                 MachineCondition::Lost(reason) => Some(self.replace_machine(node, &reason)),
             };
@@ -68,9 +71,8 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Creates a machine after the steps in `before`, and waits until it runs.
-    fn create_machine(&mut self, node: &Node, why: &str, before: &[StepRef]) -> StepRef {
-        let create = self.draft.step(Verb::Create, self.desired(&node.id), why);
+    /// Puts the creation of a machine after the steps in `before`, and waits until the machine runs.
+    fn await_creation(&mut self, node: &Node, create: StepRef, before: &[StepRef]) -> StepRef {
         self.after_needs(create, &node.id);
         for step in before {
             self.draft.after(create, *step);
@@ -112,7 +114,9 @@ impl PlanBuilder<'_> {
         }
         let forgotten = self.forget_storage_node(&node.id, &before);
         before.extend(forgotten);
-        self.create_machine(node, &format!("replaces a lost machine: {why}"), &before)
+        let why = format!("replaces a lost machine: {why}");
+        let create = self.draft.step(Verb::Create, self.desired(&node.id), &why);
+        self.await_creation(node, create, &before)
     }
 
     /// Waits until a deleted machine is gone, and its name and address are free again.
@@ -184,30 +188,32 @@ impl PlanBuilder<'_> {
             self.draft.block(id, refusal);
             return None;
         }
-        let (verb, why) = match installed {
-            Some(fingerprint) if fingerprint == wanted && self.lacks_node(resource) => (
-                Verb::Update,
-                "its Node was deleted, so it joins again".to_owned(),
-            ),
+        let step = match installed {
             Some(fingerprint) if fingerprint == wanted => {
-                let why = "the node was left drained, and will be uncordoned";
-                self.is_left_drained(id)
-                    .then(|| (Verb::Update, why.to_owned()))?
+                let why = if self.lacks_node(resource) {
+                    "its Node was deleted, so it joins again"
+                } else if self.is_left_drained(id) {
+                    "the node was left drained, and will be uncordoned"
+                } else {
+                    return None;
+                };
+                self.draft.step(Verb::Update, resource, why)
             }
-            Some(_) => (Verb::Update, self.difference(id, &resource.spec)),
+            Some(_) => {
+                let why = self.difference(id, &resource.spec);
+                self.draft.correction(Verb::Update, resource, why)
+            }
             None => {
-                let closed = self.closed_ports(&id.machine(), &resource.spec);
-                let closed = closed.map_or_else(String::new, |closed| format!(": {closed}"));
-                (Verb::Create, format!("absent{closed}"))
+                let why = Deviation::Absent(self.closed_ports(&id.machine(), &resource.spec));
+                self.draft.correction(Verb::Create, resource, why)
             }
         };
-        let step = self.draft.step(verb, resource, &why);
         if let Some(before) = before {
             self.draft.after(step, before);
         }
         self.after_needs(step, id);
         // A new installation waits for the host by way of the mesh.
-        if verb == Verb::Update {
+        if installed.is_some() {
             self.after_host(step, id);
         }
         Some(step)

@@ -7,9 +7,9 @@
 
 use super::PlanBuilder;
 use crate::plan::condition::MachineCondition;
-use crate::plan::differences::DIFFERS;
 use crate::plan::draft::{Milestone, StepRef};
 use crate::plan::index::unreachable_provider;
+use crate::plan::reasons::Deviation;
 use quorate_manifest::time::Span;
 use quorate_model::call::{ProviderResource, Verb};
 use quorate_model::observation::ProviderView;
@@ -36,10 +36,10 @@ impl PlanBuilder<'_> {
                 continue;
             };
             let why = match verb {
-                Verb::Create => "absent",
-                _ => DIFFERS,
+                Verb::Create => Deviation::Absent(None),
+                _ => Deviation::Differs(None),
             };
-            let step = self.draft.step(verb, resource, why);
+            let step = self.draft.correction(verb, resource, why);
             let has_balancer = |id| self.observed.installed(id, Kind::LoadBalancer).is_some();
             // Without one that works, the old addresses are better than those of machines that have failed.
             let has_only_new = verb == Verb::Update && !machines.iter().any(has_balancer);

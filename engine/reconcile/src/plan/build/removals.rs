@@ -48,7 +48,7 @@ impl PlanBuilder<'_> {
         };
         for (how, machine) in self.leaving_machines() {
             if let Some(why) = self.data.reason_to_keep(&machine) {
-                self.draft.block(&machine, why);
+                self.draft.block(&machine, why.clone());
                 self.start_if_stopped(&how, &machine);
             } else if let Some(why) = self.reason_to_keep(&how, &machine) {
                 self.draft.block(&machine, why);

@@ -1,8 +1,8 @@
 //! Settings of Kubernetes on a living cluster: which ones an update changes, and which it may not.
 
 use super::PlanBuilder;
-use crate::plan::differences::DIFFERS;
 use crate::plan::draft::StepRef;
+use crate::plan::reasons::Deviation;
 use quorate_model::resource::{Kind, ResourceId, ResourceSpec};
 
 /// How Secrets are written to etcd.
@@ -14,12 +14,10 @@ const STILL_ENCRYPTED: &str = "Secrets in etcd are encrypted: apply `apiServer.e
 
 impl PlanBuilder<'_> {
     /// Why something on a machine is updated, with the settings that change and the ports that close.
-    pub(super) fn difference(&self, id: &ResourceId, spec: &ResourceSpec) -> String {
+    pub(super) fn difference(&self, id: &ResourceId, spec: &ResourceSpec) -> Deviation {
         let machine = id.machine();
         let settings = self.changed_settings(&machine, spec);
-        let changes = settings.or_else(|| self.closed_ports(&machine, spec));
-        let changes = changes.map_or_else(String::new, |changes| format!(": {changes}"));
-        format!("{DIFFERS}{changes}")
+        Deviation::Differs(settings.or_else(|| self.closed_ports(&machine, spec)))
     }
 
     fn changed_settings(&self, machine: &ResourceId, spec: &ResourceSpec) -> Option<String> {

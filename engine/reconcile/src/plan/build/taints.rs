@@ -8,6 +8,7 @@ mod room;
 use super::PlanBuilder;
 use crate::data_guard::{DataGuard, describe_volume};
 use crate::plan::draft::StepRef;
+use crate::plan::reasons::BlockReason;
 use quorate_manifest::manifest::Role;
 use quorate_manifest::text::list_names;
 use quorate_model::call::{NodePods, PodGroup, PodsView, Verb, VolumeSystem};
@@ -28,7 +29,7 @@ const REPLACE: &str = "add a new pool with the taint and remove this one, which 
 pub(super) struct TaintPlan {
     due: NewTaints,
     /// Those that cannot get it, with the cause.
-    blocked: BTreeMap<ResourceId, String>,
+    blocked: BTreeMap<ResourceId, BlockReason>,
 }
 
 impl PlanBuilder<'_> {
@@ -39,7 +40,7 @@ impl PlanBuilder<'_> {
             return;
         };
         let Some(view) = cluster.pods.as_deref() else {
-            let unknown = |id: &ResourceId| (id.clone(), "its pods are unknown".to_owned());
+            let unknown = |id: &ResourceId| (id.clone(), BlockReason::from("its pods are unknown"));
             let blocked = due.keys().map(unknown).collect();
             self.taints = TaintPlan { due, blocked };
             return;
@@ -49,7 +50,10 @@ impl PlanBuilder<'_> {
         let mut control_planes = topology.with_role(Role::ControlPlane);
         let joins_first = !control_planes.any(|node| due.contains_key(&node.id));
         let joining = self.joining_workers().iter().filter(|_| joins_first);
-        let mut blocked = room::stranded_pods(view, topology, &due, joining);
+        let stranded = room::stranded_pods(view, topology, &due, joining).into_iter();
+        let mut blocked: BTreeMap<_, _> = stranded
+            .map(|(machine, why)| (machine, BlockReason::from(why)))
+            .collect();
         let data_guard = DataGuard::of(cluster);
         for node in &view.nodes {
             let Some((machine, taints)) =
@@ -59,7 +63,9 @@ impl PlanBuilder<'_> {
             };
             let pods = TaintedPods { view, node, taints };
             let why = pods.storage_refusal(&data_guard, machine);
-            let why = why.or_else(|| pods.critical_daemon());
+            let why = why
+                .or_else(|| pods.critical_daemon())
+                .map(BlockReason::from);
             let why = why.or_else(|| self.reason_not_to_drain(machine));
             blocked.extend(why.map(|why| (machine.clone(), why)));
         }
@@ -72,14 +78,16 @@ impl PlanBuilder<'_> {
     }
 
     /// Why the node of a machine is not updated, if the update would set such a taint.
-    pub(super) fn reason_not_to_taint(&self, machine: &ResourceId) -> Option<String> {
+    pub(super) fn reason_not_to_taint(&self, machine: &ResourceId) -> Option<BlockReason> {
         let taints = named(self.taints.due.get(machine)?);
         let (first, _) = self.taints.blocked.first_key_value()?;
         Some(match self.taints.blocked.get(machine) {
-            Some(why) => format!("the taint {taints} is blocked: {why}"),
+            Some(why) => why
+                .clone()
+                .map_message(|why| format!("the taint {taints} is blocked: {why}")),
             // It would stay cordoned, and the others may be waiting for just this node.
             None if self.index.node(machine).is_some_and(|node| node.drained) => return None,
-            None => format!("the taint {taints} is blocked until {first} can be tainted"),
+            None => format!("the taint {taints} is blocked until {first} can be tainted").into(),
         })
     }
 

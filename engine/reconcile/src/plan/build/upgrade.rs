@@ -9,6 +9,7 @@ use super::members::ControlPlaneSteps;
 use crate::data_guard::Disruption;
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::{Milestone, StepEdge, StepRef};
+use crate::plan::reasons::BlockReason;
 use crate::quorum::MemberChange;
 use quorate_manifest::manifest::{Role, major_minor};
 use quorate_model::call::{ClusterView, Verb};
@@ -174,15 +175,17 @@ impl PlanBuilder<'_> {
 
     /// Why an upgrade cannot pass a control plane that has copies of data. Then it does not begin: no node may
     /// be newer than an API server.
-    pub(super) fn undrainable_control_plane(&self) -> Option<String> {
+    pub(super) fn undrainable_control_plane(&self) -> Option<BlockReason> {
         let nodes = self.desired.topology.with_role(Role::ControlPlane);
         let mut drained = nodes.filter(|node| self.needs_drain(&node.id.child("control-plane")));
         drained.find_map(|node| {
             let why = self.reason_not_to_drain(&node.id)?;
-            Some(format!(
-                "{} cannot be drained for the upgrade: {why}; or set the version back for now",
-                node.id
-            ))
+            Some(why.map_message(|why| {
+                format!(
+                    "{} cannot be drained for the upgrade: {why}; or set the version back for now",
+                    node.id
+                )
+            }))
         })
     }
 
@@ -206,15 +209,17 @@ impl PlanBuilder<'_> {
     }
 
     /// Why a worker cannot be drained for its upgrade.
-    pub(super) fn reason_not_to_upgrade(&self, id: &ResourceId) -> Option<String> {
+    pub(super) fn reason_not_to_upgrade(&self, id: &ResourceId) -> Option<BlockReason> {
         let machine = id.machine();
         let is_due =
             *self.condition(&machine) == MachineCondition::Fine && self.changes_version(id);
         match is_due.then(|| self.reason_not_to_drain(&machine))? {
-            Some(why) => Some(format!("cannot be drained for the upgrade: {why}")),
+            Some(why) => {
+                Some(why.map_message(|why| format!("cannot be drained for the upgrade: {why}")))
+            }
             None => (self.would_pass_api_servers(&machine))
                 .or_else(|| self.lacks_room(&machine))
-                .map(str::to_owned),
+                .map(BlockReason::from),
         }
     }
 

@@ -8,6 +8,7 @@ use crate::plan::PlannedMove;
 use crate::plan::condition::MachineCondition;
 use crate::plan::draft::{StepEdge, StepRef};
 use crate::plan::durations::copy_duration;
+use crate::plan::reasons::{BlockCause, BlockReason};
 use quorate_manifest::manifest::Role;
 use quorate_model::call::{BudgetCause, Verb, VolumeGroupView};
 use quorate_model::resource::{Kind, ResourceId};
@@ -29,7 +30,7 @@ impl<'a> PlanBuilder<'a> {
     }
 
     /// Why the local volumes of a machine cannot move in this plan.
-    pub(super) fn reason_not_to_move_volumes(&self, machine: &ResourceId) -> Option<String> {
+    pub(super) fn reason_not_to_move_volumes(&self, machine: &ResourceId) -> Option<BlockReason> {
         let mut groups = self.groups_to_move(machine);
         groups.retain(|group| group.moving.is_none());
         let reasons: Vec<_> = groups
@@ -37,18 +38,23 @@ impl<'a> PlanBuilder<'a> {
             .filter_map(|it| self.obstacle_of(it))
             .collect();
         if !reasons.is_empty() {
-            return Some(reasons.join("; "));
+            return Some(BlockReason {
+                cause: BlockCause::MissingVolumeConsent,
+                message: reasons.join("; "),
+            });
         }
         let mut budgets = self.index.node(machine)?.budgets.iter();
         let budget =
             budgets.find(|it| matches!(it.cause, BudgetCause::Never | BudgetCause::Overlap))?;
-        Some(format!(
+        let message = format!(
             "{} cannot move while the PodDisruptionBudget {} prevents the eviction of a pod on this node",
             groups.first()?.names(),
             budget.name
-        ))
+        );
+        Some(message.into())
     }
 
+    /// Why a group cannot move, unless the manifest allows the loss or the interruption of its volumes.
     fn obstacle_of(&self, group: &VolumeGroupView) -> Option<String> {
         let why = match &group.placement {
             Err(why) => why,
@@ -115,7 +121,7 @@ impl<'a> PlanBuilder<'a> {
             let why = format!("will be created once {old}, which it replaces, can be removed");
             self.moves.blocked.push((new.clone(), why.clone()));
             self.conditions
-                .insert(new.clone(), MachineCondition::Held(why));
+                .insert(new.clone(), MachineCondition::blocked(why));
         }
         !unusable.is_empty()
     }

@@ -4,6 +4,7 @@
 use super::MachineCondition;
 use crate::data_guard::{DataGuard, DataRefusal, Disruption};
 use crate::plan::index::ObservationIndex;
+use crate::plan::reasons::BlockReason;
 use quorate_manifest::manifest::{Role, StorageEngine};
 use quorate_model::call::MachineState;
 use quorate_model::graph::Desired;
@@ -113,7 +114,7 @@ pub(super) fn reason_to_keep_replicas(
     observed: &Observation,
     index: &ObservationIndex<'_>,
     data_guard: Option<&DataGuard<'_>>,
-) -> Option<String> {
+) -> Option<BlockReason> {
     let spec = &desired.topology.manifest.spec;
     let consent = &spec.volumes;
     let exists = index.is_listed(&node.id);
@@ -126,12 +127,12 @@ pub(super) fn reason_to_keep_replicas(
             // It could not join now, and the storage would take it for an earlier machine of its name.
             let why = "will be created once the cluster is reachable and reports the state of its \
                  storage";
-            return spec.storage.is_some().then(|| why.to_owned());
+            return spec.storage.is_some().then(|| why.into());
         }
         let may_have_data =
             history.prepared.contains(&node.id) && !DataGuard::is_given_up(&node.id, consent);
         let why = "the cluster is unreachable, and the node may have the last replica of a volume";
-        return may_have_data.then(|| why.to_owned());
+        return may_have_data.then(|| why.into());
     };
     let disruption = if exists {
         Disruption::Destroy
@@ -152,7 +153,8 @@ pub(super) fn reason_to_keep_replicas(
             } else {
                 "the machine is gone, and cannot be recreated"
             };
-            Some(format!("{what}: {}", refusal.with_way_out(&node.id)))
+            let reason = BlockReason::from_refusal(&refusal, &node.id);
+            Some(reason.map_message(|why| format!("{what}: {why}")))
         }
     }
 }
@@ -199,6 +201,6 @@ pub(super) fn limit_repairs(
                 continue;
             }
         };
-        conditions.insert(node.id.clone(), MachineCondition::Held(why));
+        conditions.insert(node.id.clone(), MachineCondition::blocked(why));
     }
 }
