@@ -295,6 +295,19 @@ pub struct ApiError {
     pub retry_after: Option<Span>,
     /// The call has transferred more data, and its repetition continues from there.
     pub made_progress: bool,
+    /// Where the error arose, for the adapter that made the request. It is not stored.
+    pub origin: ErrorOrigin,
+}
+
+/// Where an [`ApiError`] arose.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ErrorOrigin {
+    /// A vendor's API refused the request with this HTTP status.
+    HttpStatus(u16),
+    /// A vendor's response has a missing or malformed field.
+    UnreadableResponse,
+    /// Any other origin.
+    Other,
 }
 
 /// The stored form of an [`ApiError`]. Later additions are fields and not classes, so that a standby of an earlier
@@ -339,6 +352,7 @@ impl From<StoredApiError> for ApiError {
             detail: stored.detail,
             retry_after: stored.after,
             made_progress: stored.made_progress,
+            origin: ErrorOrigin::Other,
         }
     }
 }
@@ -351,6 +365,7 @@ impl ApiError {
             detail: detail.into(),
             retry_after: None,
             made_progress: false,
+            origin: ErrorOrigin::Other,
         }
     }
 }

@@ -220,7 +220,8 @@ impl ApiClient {
     #[must_use]
     pub fn unreadable(&self, path: &str, error: FieldError) -> ApiError {
         let error = ApiError::from(error.of(&format!("GET {path}")));
-        ApiError::new(error.class, self.detail(&error.detail))
+        let detail = self.detail(&error.detail);
+        ApiError { detail, ..error }
     }
 
     async fn read(&self, path: &str, query: &[(String, String)]) -> Result<ApiResponse, ApiError> {

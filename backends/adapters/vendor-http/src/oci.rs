@@ -135,7 +135,10 @@ pub struct OciService {
 
 fn never_missing(error: ApiError) -> ApiError {
     match error.class {
-        ErrorClass::NotFound => ApiError::new(ErrorClass::Invalid, error.detail),
+        ErrorClass::NotFound => ApiError {
+            class: ErrorClass::Invalid,
+            ..error
+        },
         _ => error,
     }
 }

@@ -4,10 +4,10 @@ use super::arm::ArmObject;
 use super::images::{own_image, urn};
 use super::{AzureAdapter, arm};
 use crate::cloud::{ImageOffer, MachineTypeOffer};
-use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass, ErrorOrigin};
 use quorate_model::catalog::normal_name;
 use quorate_model::resource::{Resource, ResourceSpec};
-use quorate_vendor_http::http::{FieldError, Named, or_empty};
+use quorate_vendor_http::http::{Named, or_empty};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use std::collections::{BTreeMap, BTreeSet};
@@ -218,7 +218,10 @@ pub(super) async fn images(
             Ok(Some(offer)) => all.push(offer),
             Ok(None) => return Ok(Vec::new()),
             // A part of the URN is malformed.
-            Err(error) if error.class == ErrorClass::Invalid && !FieldError::caused(&error) => {
+            Err(error)
+                if error.class == ErrorClass::Invalid
+                    && error.origin != ErrorOrigin::UnreadableResponse =>
+            {
                 return Ok(Vec::new());
             }
             Err(error) => return Err(error),

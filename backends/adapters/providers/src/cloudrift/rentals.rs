@@ -3,7 +3,7 @@
 
 use super::instances::labels_of;
 use super::protocol::{envelope, read};
-use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass, ErrorOrigin};
 use quorate_vendor_http::http::{ApiClient, FieldError, typed_field};
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -106,7 +106,7 @@ impl Rentals {
 
 /// Only the status says that a machine type is sold out. An HTML page comes from a gateway.
 fn is_sold_out(error: &ApiError) -> bool {
-    error.detail.starts_with("CloudRift returned 503 ") && !error.detail.contains("<html")
+    error.origin == ErrorOrigin::HttpStatus(503) && !error.detail.contains("<html")
 }
 
 /// A terminated machine can stay `Deactivating` indefinitely. It may still run if its host does not

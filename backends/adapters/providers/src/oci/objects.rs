@@ -3,7 +3,7 @@
 use super::{OciAdapter, OciApi, tags};
 use crate::cloud::{ApiChange, ApiCollection, CloudObject, DesiredObject, LabelMap, VendorApi};
 use quorate_adapter_contract::labels::{FINGERPRINT, ID, KEY, UID};
-use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass, ErrorOrigin};
 use quorate_model::random::hash_name;
 use quorate_vendor_http::http::{ApiBody, ApiResult, FieldError, HttpRequest, typed_field};
 use quorate_vendor_http::oci::OciService;
@@ -41,7 +41,7 @@ pub(super) fn incomplete(mut label_map: LabelMap) -> LabelMap {
 
 /// A 404 about an object that was just listed or created may pass.
 pub(super) fn retry_404(error: ApiError) -> ApiError {
-    if error.detail.contains("returned 404") {
+    if error.origin == ErrorOrigin::HttpStatus(404) {
         ApiError::new(ErrorClass::Retryable, error.detail)
     } else {
         error

@@ -7,7 +7,7 @@ use super::log::RequestLog;
 use super::{ApiClient, ApiRateLimit, ApiRequestLimit, HttpRequest, QueryPairs, rate_limit};
 use quorate_manifest::redaction::redact;
 use quorate_manifest::time::Span;
-use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass, ErrorOrigin};
 use reqwest::header::{HeaderMap, RETRY_AFTER};
 use reqwest::{Response, Url};
 use serde_json::Value;
@@ -180,6 +180,7 @@ impl ApiClient {
             detail.push_str(&format!("; {fix}"));
         }
         let mut error = ApiError::new(class, self.redact(&detail));
+        error.origin = ErrorOrigin::HttpStatus(status);
         if class == ErrorClass::Retryable {
             let throttled = meaning == RefusalMeaning::Throttled;
             let earned = || match (self.rate_limit(), &turn) {

@@ -3,14 +3,12 @@
 //! A type has the fields on which Quorate decides. It gives a default only to those that the vendor leaves out when
 //! they are empty.
 
-use quorate_model::call::{ApiError, ErrorClass};
+use quorate_model::call::{ApiError, ErrorClass, ErrorOrigin};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 use std::fmt::Display;
 use std::str::FromStr;
-
-const UNREADABLE: &str = "unreadable response";
 
 /// A field of an answer is missing or has another type. It names the field.
 #[derive(Debug, thiserror::Error)]
@@ -47,12 +45,6 @@ impl FieldError {
         }
     }
 
-    /// Whether an error is one of these, and no refusal of the vendor.
-    #[must_use]
-    pub fn caused(error: &ApiError) -> bool {
-        error.detail.contains(UNREADABLE)
-    }
-
     /// For the answer to a change, which may have been made.
     #[must_use]
     pub fn after_change(self) -> ApiError {
@@ -65,7 +57,10 @@ impl FieldError {
 
 impl From<FieldError> for ApiError {
     fn from(error: FieldError) -> Self {
-        Self::new(ErrorClass::Invalid, format!("{UNREADABLE}: {error}"))
+        Self {
+            origin: ErrorOrigin::UnreadableResponse,
+            ..Self::new(ErrorClass::Invalid, format!("unreadable response: {error}"))
+        }
     }
 }
 
