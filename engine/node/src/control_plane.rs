@@ -115,6 +115,12 @@ pub async fn change_etcd_timing(
     proxy::finish(node, result).await
 }
 
+/// The mark of etcd's static pod with this timing. Machines store it, and a later release continues an interrupted change
+/// by it, so the hashed text must not change.
+fn timing_mark((heartbeat_ms, election_ms): (u32, u32)) -> String {
+    pods::mark_of(&format!("({heartbeat_ms}, {election_ms})"))
+}
+
 async fn set_timing(
     node: &mut NodeSession<'_>,
     timing: (u32, u32),
@@ -134,7 +140,7 @@ async fn set_timing(
     for (name, ms) in &flags {
         new.set_flag(name, ms);
     }
-    let mark = pods::mark_of(&format!("{timing:?}"));
+    let mark = timing_mark(timing);
     if new != old {
         kubelet::require_running(node).await?;
         // From now on the machine differs from every spec.
@@ -177,4 +183,14 @@ pub async fn stop_api_server(mut node: NodeSession<'_>) -> NodeResult<Finished> 
         }
     }
     node.finish(()).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn timing_mark_is_that_of_earlier_releases() {
+        assert_eq!(timing_mark((100, 1000)), "7caee265dc3e4a41");
+    }
 }
