@@ -1,34 +1,27 @@
 //! `quorate data refresh`, with vendors on loopback.
 
 use super::{HEADER, code, err, out, quorate};
+use quorate_testing::fake_server::{FakeHttpServer, FakeReaction};
 use serde_json::json;
 use std::fs;
-use std::io::{BufRead as _, BufReader, Write as _};
-use std::net::TcpListener;
 
 /// Answers like Azure's price API, which has one machine and one disk. Returns its address.
 fn azure() -> String {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = format!("http://{}", listener.local_addr().unwrap());
-    std::thread::spawn(move || {
-        for mut line in listener.incoming().map(Result::unwrap) {
-            let head = BufReader::new(&line).lines().map(Result::unwrap);
-            let head: String = head.take_while(|row| !row.is_empty()).collect();
-            let meters = [
-                ("D9s_v9", "Virtual Machines Dsv9 Series", "D9s v9", 0.2),
-                ("P4+LRS", "Premium SSD Managed Disks", "P4 LRS Disk", 6.0),
-            ];
-            let asked = meters.iter().filter(|meter| head.contains(meter.0));
-            let items = asked.map(|(_, product, name, price)| {
-                json!({"productName": product, "skuName": name, "meterName": name,
-                    "retailPrice": price, "effectiveStartDate": "2020-01-01T00:00:00Z"})
-            });
-            let body = json!({"Items": items.collect::<Vec<_>>()}).to_string();
-            let head = format!("connection: close\r\ncontent-length: {}", body.len());
-            write!(line, "HTTP/1.1 200 OK\r\n{head}\r\n\r\n{body}").unwrap();
-        }
+    let server = FakeHttpServer::start_in_background(|request| {
+        let meters = [
+            ("D9s_v9", "Virtual Machines Dsv9 Series", "D9s v9", 0.2),
+            ("P4+LRS", "Premium SSD Managed Disks", "P4 LRS Disk", 6.0),
+        ];
+        let asked = meters
+            .iter()
+            .filter(|meter| request.target.contains(meter.0));
+        let items = asked.map(|(_, product, name, price)| {
+            json!({"productName": product, "skuName": name, "meterName": name,
+                "retailPrice": price, "effectiveStartDate": "2020-01-01T00:00:00Z"})
+        });
+        FakeReaction::json(200, &json!({"Items": items.collect::<Vec<_>>()}))
     });
-    address
+    server.origin()
 }
 
 #[test]

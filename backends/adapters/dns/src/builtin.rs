@@ -145,21 +145,7 @@ impl Builtin {
             }
             Verb::Create | Verb::Update => self.put(call).await,
             Verb::Delete => self.delete(&call.target).await,
-            Verb::Probe
-            | Verb::Read
-            | Verb::Init
-            | Verb::AddLearner
-            | Verb::Promote
-            | Verb::MoveLeader
-            | Verb::RemoveMember
-            | Verb::Drain
-            | Verb::Start
-            | Verb::Restart
-            | Verb::Evacuate
-            | Verb::Evict
-            | Verb::Detach
-            | Verb::SwitchOver
-            | Verb::Retire => Err(unsupported_verb(call.verb)),
+            verb => Err(unsupported_verb(verb)),
         }
     }
 

@@ -183,21 +183,7 @@ impl Rfc2136 {
             Verb::Create => self.create(&wanted_record_set(call, &self.owner)?).await,
             Verb::Update => self.replace(&wanted_record_set(call, &self.owner)?).await,
             Verb::Delete => self.delete(call).await,
-            Verb::Probe
-            | Verb::Read
-            | Verb::Init
-            | Verb::AddLearner
-            | Verb::Promote
-            | Verb::MoveLeader
-            | Verb::RemoveMember
-            | Verb::Drain
-            | Verb::Start
-            | Verb::Restart
-            | Verb::Evacuate
-            | Verb::Evict
-            | Verb::Detach
-            | Verb::SwitchOver
-            | Verb::Retire => Err(unsupported_verb(call.verb)),
+            verb => Err(unsupported_verb(verb)),
         }
     }
 }

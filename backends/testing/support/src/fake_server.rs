@@ -6,7 +6,7 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, mpsc};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
@@ -16,6 +16,8 @@ use tokio::task::JoinHandle;
 pub struct ReceivedRequest {
     /// The HTTP method, such as `GET`.
     pub method: String,
+    /// The path and the query, as the client encoded them.
+    pub target: String,
     /// The path of the URL, without the query.
     pub path: String,
     /// The decoded query parameters.
@@ -24,14 +26,18 @@ pub struct ReceivedRequest {
     pub headers: BTreeMap<String, String>,
     /// Null if it is no JSON.
     pub body: Value,
-    /// The body as it came.
+    /// The body as text.
     pub text: String,
+    /// The unchanged body.
+    pub bytes: Vec<u8>,
 }
 
 /// What the server does with a request.
 pub enum FakeReaction {
     /// Status, headers, body.
     Answer(u16, Vec<(&'static str, String)>, String),
+    /// Status, and a body that need not be text.
+    Binary(u16, Vec<u8>),
     /// Closes the connection without an answer.
     Cut,
     /// Never answers.
@@ -43,7 +49,12 @@ pub enum FakeReaction {
 impl FakeReaction {
     /// Responds with a JSON body and no extra headers.
     pub fn json(status: u16, body: &Value) -> Self {
-        Self::Answer(status, Vec::new(), body.to_string())
+        Self::text(status, body.to_string())
+    }
+
+    /// Responds with a text and no extra headers.
+    pub fn text(status: u16, body: impl Into<String>) -> Self {
+        Self::Answer(status, Vec::new(), body.into())
     }
 }
 
@@ -69,7 +80,33 @@ impl FakeHttpServer {
     pub async fn start(
         handler: impl Fn(&ReceivedRequest) -> FakeReaction + Send + Sync + 'static,
     ) -> Self {
-        let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
+        Self::start_at(([127, 0, 0, 1], 0).into(), handler).await
+    }
+
+    /// Starts a server in its own thread, where it runs until the process exits. The caller needs no runtime, and
+    /// may block.
+    pub fn start_in_background(
+        handler: impl Fn(&ReceivedRequest) -> FakeReaction + Send + Sync + 'static,
+    ) -> &'static Self {
+        let (sender, started) = mpsc::channel::<&'static Self>();
+        std::thread::spawn(move || {
+            let runtime = tokio::runtime::Builder::new_current_thread()
+                .enable_io()
+                .build()
+                .unwrap();
+            let server = runtime.block_on(Self::start(handler));
+            sender.send(Box::leak(Box::new(server))).unwrap();
+            runtime.block_on(std::future::pending::<()>());
+        });
+        started.recv().unwrap()
+    }
+
+    /// Starts a server at a given address.
+    pub async fn start_at(
+        address: SocketAddr,
+        handler: impl Fn(&ReceivedRequest) -> FakeReaction + Send + Sync + 'static,
+    ) -> Self {
+        let listener = TcpListener::bind(address).await.unwrap();
         let address = listener.local_addr().unwrap();
         let (log, handler) = (FakeServerLog::default(), Arc::new(handler));
         let heard = Arc::clone(&log);
@@ -80,6 +117,11 @@ impl FakeHttpServer {
             }
         });
         Self { address, log, task }
+    }
+
+    /// The URL without a path.
+    pub fn origin(&self) -> String {
+        format!("http://{}", self.address)
     }
 
     /// The base URL for clients, which ends with `/v1`.
@@ -100,7 +142,8 @@ async fn serve(mut line: TcpStream, heard: &FakeServerLog, handler: &FakeServerH
     };
     heard.lock().unwrap().push(request.clone());
     let (status, headers, body) = match handler(&request) {
-        FakeReaction::Answer(status, headers, body) => (status, headers, body),
+        FakeReaction::Answer(status, headers, body) => (status, headers, body.into_bytes()),
+        FakeReaction::Binary(status, body) => (status, Vec::new(), body),
         FakeReaction::Cut => return,
         FakeReaction::Hang => {
             // Until the client closes the connection.
@@ -117,8 +160,8 @@ async fn serve(mut line: TcpStream, heard: &FakeServerLog, handler: &FakeServerH
     for (name, value) in headers {
         text.push_str(&format!("{name}: {value}\r\n"));
     }
-    text.push_str(&format!("content-length: {}\r\n\r\n{body}", body.len()));
-    let _ = line.write_all(text.as_bytes()).await;
+    text.push_str(&format!("content-length: {}\r\n\r\n", body.len()));
+    let _ = line.write_all(&[text.into_bytes(), body].concat()).await;
 }
 
 async fn read(line: &mut TcpStream) -> Option<ReceivedRequest> {
@@ -151,6 +194,7 @@ async fn read(line: &mut TcpStream) -> Option<ReceivedRequest> {
     let pairs = url.query_pairs();
     Some(ReceivedRequest {
         method,
+        target: target.to_owned(),
         path: url.path().to_owned(),
         query: pairs
             .map(|(name, value)| (name.into(), value.into()))
@@ -158,29 +202,34 @@ async fn read(line: &mut TcpStream) -> Option<ReceivedRequest> {
         headers,
         body: serde_json::from_slice(&bytes[head + 4..]).unwrap_or(Value::Null),
         text: String::from_utf8_lossy(&bytes[head + 4..]).into_owned(),
+        bytes: bytes[head + 4..].to_vec(),
     })
 }
 
-/// Forwards a request to a fake cloud, and returns its answer. Blocks the thread until then.
+/// Forwards a request that was sent to [`FakeHttpServer::url`] to a fake cloud, as if the client had sent it there.
+/// Blocks the thread until the response arrives.
 pub fn forward(request: &ReceivedRequest, to: SocketAddr) -> FakeReaction {
-    let path = request
-        .path
-        .strip_prefix("/v1")
-        .expect("the fake's own part");
-    let mut url = Url::parse(&format!("http://{to}{path}")).unwrap();
-    url.query_pairs_mut().extend_pairs(&request.query);
-    let target = format!("{path}?{}", url.query().unwrap_or_default());
-    let body = match &request.body {
-        Value::Null => String::new(),
-        body => body.to_string(),
-    };
-    let (method, length) = (&request.method, body.len());
-    let request = format!(
-        "{method} {target} HTTP/1.1\r\nhost: {to}\r\nconnection: close\r\n\
-         authorization: Bearer t\r\ncontent-length: {length}\r\n\r\n{body}"
-    );
-    let (status, _, body) = exchange(&request, to);
-    FakeReaction::Answer(status, Vec::new(), body)
+    let target = request.target.strip_prefix("/v1");
+    let mut request = request.clone();
+    request.target = target.expect("the server's URL ends with /v1").to_owned();
+    request.headers.insert("host".to_owned(), to.to_string());
+    forward_unchanged(&request, to)
+}
+
+/// Like [`forward`], but keeps the path and the `host` header. Signatures stay valid, and the URLs in the response
+/// point to the proxy. Of the response's headers, it returns only OpenStack's token.
+pub fn forward_unchanged(request: &ReceivedRequest, to: SocketAddr) -> FakeReaction {
+    let mut text = format!("{} {} HTTP/1.1\r\n", request.method, request.target);
+    for (name, value) in &request.headers {
+        text.push_str(&format!("{name}: {value}\r\n"));
+    }
+    text.push_str(&format!("connection: close\r\n\r\n{}", request.text));
+    let (status, head, body) = exchange(&text, to);
+    let token = head
+        .lines()
+        .find_map(|line| line.strip_prefix("x-subject-token: "));
+    let header = token.map(|token| ("x-subject-token", token.to_owned()));
+    FakeReaction::Answer(status, header.into_iter().collect(), body)
 }
 
 /// Sends the text of a request, and returns status, head and body of the answer. Blocks the thread until then.

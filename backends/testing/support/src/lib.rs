@@ -1,14 +1,17 @@
 //! What tests of several crates need from the machine they run on: programs that stand in for
 //! others, addresses that no other test uses, time, and a way to report what is missing.
 //!
-//! It depends on no other crate of Quorate, so every crate's tests can use it. The feature `vendor-apis` adds an
-//! HTTP server, and checks against the vendors' API descriptions. The feature `certificates` adds certificates.
+//! The feature `http-server` adds an HTTP server, and `certificates` adds certificates. `vendor-apis` adds checks
+//! against the vendors' API descriptions, and the conformance suite of provider adapters. Only that feature depends on
+//! other crates of Quorate.
 
 #[cfg(feature = "certificates")]
 pub mod certificates;
 #[cfg(feature = "vendor-apis")]
-pub mod discovery;
+pub mod conformance;
 #[cfg(feature = "vendor-apis")]
+pub mod discovery;
+#[cfg(feature = "http-server")]
 pub mod fake_server;
 #[cfg(feature = "vendor-apis")]
 pub mod nova;

@@ -220,21 +220,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
                 let _shared = self.changes.read().await;
                 self.delete(call).await
             }
-            Verb::Probe
-            | Verb::Read
-            | Verb::Init
-            | Verb::AddLearner
-            | Verb::Promote
-            | Verb::MoveLeader
-            | Verb::RemoveMember
-            | Verb::Drain
-            | Verb::Start
-            | Verb::Restart
-            | Verb::Evacuate
-            | Verb::Evict
-            | Verb::Detach
-            | Verb::SwitchOver
-            | Verb::Retire => Err(unsupported_verb(call.verb)),
+            verb => Err(unsupported_verb(verb)),
         }
     }
 }

@@ -6,9 +6,9 @@ mod simulated;
 use super::credentials::Logins;
 use super::{owner, record, sample, site};
 use quorate_adapter_contract::ProviderAdapter;
-use quorate_adapter_contract::conformance::conform;
 use quorate_dns::hosted::{ClusterZones, HostedAdapter, Route53};
 use quorate_model::call::{ErrorClass, Verb};
+use quorate_testing::conformance::conform;
 use quorate_vendor_http::xml::{XmlElement, element};
 use serde_json::Value;
 use simulated::{SimulatedZone, place};
@@ -32,7 +32,7 @@ fn adapter(endpoint: &str, uid: u64) -> HostedAdapter<Route53> {
 #[tokio::test]
 async fn route53_passes_provider_conformance() {
     let zone = SimulatedZone::default();
-    let endpoint = zone.serve().await;
+    let endpoint = zone.serve();
     let (ours, other) = (adapter(&endpoint, 1), adapter(&endpoint, 2));
     let broken = conform(&ours, sample(&other, vec![KEY.to_owned()])).await;
     assert_eq!(broken, Vec::<String>::new());
@@ -41,7 +41,7 @@ async fn route53_passes_provider_conformance() {
 
 #[tokio::test]
 async fn advice_on_the_access_key_helps() {
-    let endpoint = SimulatedZone::default().serve().await;
+    let endpoint = SimulatedZone::default().serve();
     let file =
         |id: &str| format!("[default]\naws_access_key_id = {id}\naws_secret_access_key = {KEY}");
     let logins = Logins {
@@ -77,7 +77,7 @@ async fn route53_works_with_moto() {
 #[tokio::test]
 async fn route53_keeps_records_that_somebody_has_changed() {
     let zone = SimulatedZone::default();
-    let endpoint = zone.serve().await;
+    let endpoint = zone.serve();
     let ours = adapter(&endpoint, 1);
     let mail = element("ResourceRecordSet").with_children([
         element("Name").with_text("www.example.test."),
@@ -142,7 +142,7 @@ async fn route53_requests_match_the_service_description() {
     let unpacked = Command::new("gzip").arg("-dc").arg(path).output().unwrap();
     let model: Value = serde_json::from_slice(&unpacked.stdout).unwrap();
     let zone = SimulatedZone::default();
-    let endpoint = zone.serve().await;
+    let endpoint = zone.serve();
     let (ours, other) = (adapter(&endpoint, 1), adapter(&endpoint, 2));
     conform(&ours, sample(&other, Vec::new())).await;
     conform(&ours, health_checks::sample(&other)).await;

@@ -1,20 +1,14 @@
 //! Azure DNS with one simulated zone: conditions, pages and tokens as the vendor has them.
 
 use super::{call, creates, owner, record, sample, site};
-use axum::Router;
-use axum::body::Bytes;
-use axum::extract::{Query, State};
-use axum::http::{HeaderMap, Method, StatusCode, Uri};
 use quorate_adapter_contract::ProviderAdapter;
-use quorate_adapter_contract::conformance::conform;
 use quorate_dns::hosted::{AzureDns, ClusterZones, HostedAdapter, HostedZoneApi};
 use quorate_model::call::{ErrorClass, Reply, Verb};
+use quorate_testing::conformance::conform;
+use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
-use tokio::net::TcpListener;
-use tokio::task::JoinHandle;
 
 const ZONE: &str = "example.test";
 const SECRET: &str = "hunter2-hunter2";
@@ -35,115 +29,83 @@ struct FakeZone {
     duplicate: Option<String>,
 }
 
-type FakeZoneState = Arc<Mutex<FakeZone>>;
-
 struct FakeAzureDns {
-    address: SocketAddr,
-    zone: FakeZoneState,
-    task: JoinHandle<()>,
+    server: FakeHttpServer,
+    zone: Arc<Mutex<FakeZone>>,
 }
 
-impl Drop for FakeAzureDns {
-    fn drop(&mut self) {
-        self.task.abort();
-    }
-}
-
-type FakeDnsAnswer = (StatusCode, axum::Json<Value>);
-
-fn answer(status: u16, body: Value) -> FakeDnsAnswer {
-    (StatusCode::from_u16(status).unwrap(), axum::Json(body))
-}
-
-fn refusal(status: u16, code: &str) -> FakeDnsAnswer {
+fn refusal(status: u16, code: &str) -> FakeReaction {
     let error = json!({"code": code, "message": "refused"});
-    answer(status, json!({ "error": error }))
-}
-
-async fn serve(
-    State(zone): State<FakeZoneState>,
-    method: Method,
-    uri: Uri,
-    Query(query): Query<BTreeMap<String, String>>,
-    headers: HeaderMap,
-    body: Bytes,
-) -> FakeDnsAnswer {
-    let path = uri.path();
-    if path == "/t-1/oauth2/v2.0/token" {
-        let right = String::from_utf8_lossy(&body).contains(&format!("client_secret={SECRET}"));
-        return if right {
-            answer(200, json!({"access_token": "token-1", "expires_in": 3_599}))
-        } else {
-            answer(401, json!({"error": "invalid_client"}))
-        };
-    }
-    let header = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
-    if header("authorization") != Some("Bearer token-1") {
-        return refusal(401, "InvalidAuthenticationToken");
-    }
-    if query.get("api-version").map(String::as_str) != Some("2018-05-01") {
-        return refusal(400, "InvalidApiVersionParameter");
-    }
-    if path == ZONES {
-        let duplicate = zone.lock().unwrap().duplicate.clone();
-        let public = |id: &str| {
-            json!({"id": id, "name": ZONE, "location": "global",
-            "properties": {"zoneType": "Public"}})
-        };
-        let mut zones = vec![public(ZONE_ID)];
-        zones.extend(duplicate.as_deref().map(public));
-        return answer(200, json!({ "value": zones }));
-    }
-    let Some(rest) = path.strip_prefix(ZONE_ID) else {
-        return refusal(404, "ResourceNotFound");
-    };
-    let mut zone = zone.lock().unwrap();
-    if rest == "/recordsets" {
-        return zone.page(&uri, query.get("$skiptoken"));
-    }
-    zone.change(
-        &method,
-        rest,
-        header("if-match"),
-        header("if-none-match"),
-        &body,
-    )
+    FakeReaction::json(status, &json!({ "error": error }))
 }
 
 impl FakeZone {
-    fn page(&self, uri: &Uri, token: Option<&String>) -> FakeDnsAnswer {
+    fn respond(&mut self, request: &ReceivedRequest) -> FakeReaction {
+        if request.path == "/t-1/oauth2/v2.0/token" {
+            return if request.text.contains(&format!("client_secret={SECRET}")) {
+                FakeReaction::json(
+                    200,
+                    &json!({"access_token": "token-1", "expires_in": 3_599}),
+                )
+            } else {
+                FakeReaction::json(401, &json!({"error": "invalid_client"}))
+            };
+        }
+        if request.headers.get("authorization").map(String::as_str) != Some("Bearer token-1") {
+            return refusal(401, "InvalidAuthenticationToken");
+        }
+        if request.query.get("api-version").map(String::as_str) != Some("2018-05-01") {
+            return refusal(400, "InvalidApiVersionParameter");
+        }
+        if request.path == ZONES {
+            let public = |id: &str| {
+                json!({"id": id, "name": ZONE, "location": "global",
+                    "properties": {"zoneType": "Public"}})
+            };
+            let mut zones = vec![public(ZONE_ID)];
+            zones.extend(self.duplicate.as_deref().map(public));
+            return FakeReaction::json(200, &json!({ "value": zones }));
+        }
+        match request.path.strip_prefix(ZONE_ID) {
+            Some("/recordsets") => self.page(request),
+            Some(rest) => self.change(request, rest),
+            None => refusal(404, "ResourceNotFound"),
+        }
+    }
+
+    fn page(&self, request: &ReceivedRequest) -> FakeReaction {
+        let token = request.query.get("$skiptoken");
         let skipped: usize = token.map_or(0, |token| token.parse().unwrap());
         let here: Vec<_> = self.sets.values().skip(skipped).take(PAGE).collect();
         let next = skipped + PAGE;
         let mut body = json!({ "value": here });
         if next < self.sets.len() {
-            let path = uri.path();
+            let path = &request.path;
             let link = format!("http://azure{path}?api-version=2018-05-01&$skiptoken={next}");
             body["nextLink"] = json!(link);
         }
-        answer(200, body)
+        FakeReaction::json(200, &body)
     }
 
-    fn change(
-        &mut self,
-        method: &Method,
-        rest: &str,
-        if_match: Option<&str>,
-        if_none_match: Option<&str>,
-        body: &[u8],
-    ) -> FakeDnsAnswer {
+    fn change(&mut self, request: &ReceivedRequest, rest: &str) -> FakeReaction {
+        let header = |name: &str| request.headers.get(name).map(String::as_str);
         let there = self.sets.get(rest).map(|set| set["etag"].clone());
-        let wrong = if_match.is_some_and(|version| there != Some(json!(version)));
-        if wrong || (there.is_some() && if_none_match == Some("*")) {
+        let wrong = header("if-match").is_some_and(|version| there != Some(json!(version)));
+        if wrong || (there.is_some() && header("if-none-match") == Some("*")) {
             return refusal(412, "PreconditionFailed");
         }
-        if *method == Method::DELETE {
+        if request.method == "DELETE" {
             return match self.sets.remove(rest) {
-                Some(_) => answer(200, Value::Null),
+                Some(_) => FakeReaction::json(200, &Value::Null),
                 None => refusal(404, "NotFound"),
             };
         }
-        let mut set: Value = serde_json::from_slice(body).unwrap();
+        let set = self.put(rest, request.body.clone());
+        FakeReaction::json(if there.is_some() { 200 } else { 201 }, &set)
+    }
+
+    /// Stores a record set with a new version, and returns it.
+    fn put(&mut self, rest: &str, mut set: Value) -> Value {
         self.sent.push(set.clone());
         self.versions += 1;
         let (kind, name) = rest.trim_start_matches('/').split_once('/').unwrap();
@@ -152,29 +114,19 @@ impl FakeZone {
         set["type"] = json!(format!("Microsoft.Network/dnszones/{kind}"));
         set["etag"] = json!(format!("v{}", self.versions));
         self.sets.insert(rest.to_owned(), set.clone());
-        answer(if there.is_some() { 200 } else { 201 }, set)
+        set
     }
 }
 
 impl FakeAzureDns {
     async fn start() -> Self {
-        let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
-        let address = listener.local_addr().unwrap();
-        let zone = FakeZoneState::default();
-        let router = Router::new().fallback(serve).with_state(Arc::clone(&zone));
-        let task = tokio::spawn(async move { axum::serve(listener, router).await.unwrap() });
+        let zone = Arc::new(Mutex::new(FakeZone::default()));
         let own = json!({"properties": {"TTL": 172_800, "NSRecords": [{"nsdname": "ns1.test."}]}});
-        let own = own.to_string().into_bytes();
-        let made = zone
-            .lock()
-            .unwrap()
-            .change(&Method::PUT, "/NS/@", None, None, &own);
-        assert_eq!(made.0, StatusCode::CREATED);
-        Self {
-            address,
-            zone,
-            task,
-        }
+        zone.lock().unwrap().put("/NS/@", own);
+        let shared = Arc::clone(&zone);
+        let server =
+            FakeHttpServer::start(move |request| shared.lock().unwrap().respond(request)).await;
+        Self { server, zone }
     }
 
     fn zone(&self) -> MutexGuard<'_, FakeZone> {
@@ -184,7 +136,7 @@ impl FakeAzureDns {
     fn api(&self, secret: &str) -> AzureDns {
         let credentials = json!({"tenantId": "t-1", "clientId": "c-1", "clientSecret": secret,
             "subscriptionId": "s-1"});
-        let endpoint = format!("http://{}", self.address);
+        let endpoint = self.server.origin();
         let site = site("azure", 1, &endpoint, Some(&credentials.to_string()));
         AzureDns::new(&site, Some(endpoint)).unwrap()
     }

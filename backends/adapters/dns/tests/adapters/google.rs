@@ -2,18 +2,15 @@
 //! document.
 
 use super::{call, owner, record, sample, site};
-use axum::extract::{Query, Request, State};
-use axum::http::StatusCode;
-use axum::{Json, Router};
 use quorate_adapter_contract::ProviderAdapter;
-use quorate_adapter_contract::conformance::conform;
 use quorate_dns::hosted::{CloudDns, ClusterZones, HostedAdapter};
 use quorate_model::call::{ErrorClass, Verb};
+use quorate_testing::conformance::conform;
 use quorate_testing::discovery::{Discovery, Exchange};
+use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
-use tokio::net::TcpListener;
 
 const TOKEN: &str = "ya29.hunter2";
 const PROJECT: &str = "/dns/v1/projects/lab/";
@@ -21,11 +18,8 @@ const PER_PAGE: usize = 3;
 
 /// A request with its answer.
 struct Exchanged {
-    method: String,
-    path: String,
-    query: BTreeMap<String, String>,
-    body: Value,
-    status: StatusCode,
+    request: ReceivedRequest,
+    status: u16,
     answer: Value,
 }
 
@@ -36,11 +30,11 @@ struct CloudDnsModel {
     log: Mutex<Vec<Exchanged>>,
 }
 
-type Answer = (StatusCode, Value);
+type Answer = (u16, Value);
 
-fn refused(status: StatusCode, reason: &str) -> Answer {
+fn refused(status: u16, reason: &str) -> Answer {
     let one = json!({"domain": "global", "reason": reason, "message": reason});
-    let error = json!({"code": status.as_u16(), "message": reason, "errors": [one]});
+    let error = json!({"code": status, "message": reason, "errors": [one]});
     (status, json!({ "error": error }))
 }
 
@@ -54,22 +48,17 @@ fn page(all: Vec<Value>, field: &str, query: &BTreeMap<String, String>) -> Answe
     }
     let shown: Vec<_> = all.into_iter().skip(skipped).take(PER_PAGE).collect();
     body[field] = json!(shown);
-    (StatusCode::OK, body)
+    (200, body)
 }
 
 impl CloudDnsModel {
-    fn answer(
-        &self,
-        method: &str,
-        path: &str,
-        query: &BTreeMap<String, String>,
-        body: &Value,
-    ) -> Answer {
+    fn answer(&self, request: &ReceivedRequest, path: &str) -> Answer {
+        let query = &request.query;
         let named = |field: &'static str| {
             let wanted = query.get(field).cloned();
             move |it: &Value| wanted.as_ref().is_none_or(|wanted| it[field] == **wanted)
         };
-        match (method, path) {
+        match (request.method.as_str(), path) {
             ("GET", "managedZones") => {
                 let zone = |name: &str, visibility: &str| json!({"name": name, "dnsName": "example.test.", "visibility": visibility});
                 let mut zones = vec![zone("inside", "private"), zone("outside", "public")];
@@ -81,8 +70,8 @@ impl CloudDnsModel {
                 sets.retain(named("name"));
                 page(sets, "rrsets", query)
             }
-            ("POST", "managedZones/outside/changes") => self.change(body),
-            _ => refused(StatusCode::NOT_FOUND, "notFound"),
+            ("POST", "managedZones/outside/changes") => self.change(&request.body),
+            _ => refused(404, "notFound"),
         }
     }
 
@@ -94,66 +83,52 @@ impl CloudDnsModel {
         let same = |a: &Value, b: &Value| a["name"] == b["name"] && a["type"] == b["type"];
         for gone in list("deletions") {
             let Some(at) = sets.iter().position(|set| same(set, &gone)) else {
-                return refused(StatusCode::NOT_FOUND, "notFound");
+                return refused(404, "notFound");
             };
             if sets[at] != gone {
-                return refused(StatusCode::PRECONDITION_FAILED, "conditionNotMet");
+                return refused(412, "conditionNotMet");
             }
             sets.remove(at);
         }
         for new in list("additions") {
             if sets.iter().any(|set| same(set, &new)) {
-                return refused(StatusCode::CONFLICT, "alreadyExists");
+                return refused(409, "alreadyExists");
             }
             sets.push(new);
         }
         *held = sets;
         let mut answer = change.clone();
         answer["status"] = json!("pending");
-        (StatusCode::OK, answer)
+        (200, answer)
     }
 }
 
-async fn receive(
-    State(model): State<Arc<CloudDnsModel>>,
-    request: Request,
-) -> (StatusCode, Json<Value>) {
-    let (parts, body) = request.into_parts();
-    let body = axum::body::to_bytes(body, 1 << 20).await.unwrap();
-    let body = serde_json::from_slice(&body).unwrap_or_default();
-    let Query(query) = Query::<BTreeMap<String, String>>::try_from_uri(&parts.uri).unwrap();
-    let (method, path) = (parts.method.as_str(), parts.uri.path());
-    let sent = parts.headers.get("authorization");
+fn receive(model: &CloudDnsModel, request: &ReceivedRequest) -> FakeReaction {
+    let sent = request.headers.get("authorization");
     let is_known = sent.is_some_and(|sent| *sent == format!("Bearer {TOKEN}"));
-    let (status, answer) = match path.strip_prefix(PROJECT).filter(|_| is_known) {
-        Some(path) => model.answer(method, path, &query, &body),
-        None => refused(StatusCode::UNAUTHORIZED, "authError"),
+    let (status, answer) = match request.path.strip_prefix(PROJECT).filter(|_| is_known) {
+        Some(path) => model.answer(request, path),
+        None => refused(401, "authError"),
     };
+    let reaction = FakeReaction::json(status, &answer);
     model.log.lock().unwrap().push(Exchanged {
-        method: method.to_owned(),
-        path: path.trim_start_matches('/').to_owned(),
-        query,
-        body,
+        request: request.clone(),
         status,
-        answer: answer.clone(),
+        answer,
     });
-    (status, Json(answer))
+    reaction
 }
 
 /// Serves a model until the end of the test, and returns it with its address.
-async fn start() -> (Arc<CloudDnsModel>, String) {
+fn start() -> (Arc<CloudDnsModel>, String) {
     let model = Arc::new(CloudDnsModel::default());
     let own = json!({
         "name": "example.test.", "type": "NS", "ttl": 21_600, "rrdatas": ["ns1.example.test."],
     });
     model.sets.lock().unwrap().push(own);
-    let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
-    let endpoint = format!("http://{}", listener.local_addr().unwrap());
-    let router = Router::new()
-        .fallback(receive)
-        .with_state(Arc::clone(&model));
-    tokio::spawn(async move { axum::serve(listener, router).await });
-    (model, endpoint)
+    let shared = Arc::clone(&model);
+    let server = FakeHttpServer::start_in_background(move |request| receive(&shared, request));
+    (model, server.origin())
 }
 
 fn adapter(endpoint: &str, uid: u64, token: &str) -> HostedAdapter<CloudDns> {
@@ -165,7 +140,7 @@ fn adapter(endpoint: &str, uid: u64, token: &str) -> HostedAdapter<CloudDns> {
 }
 
 async fn conforms() -> Arc<CloudDnsModel> {
-    let (model, endpoint) = start().await;
+    let (model, endpoint) = start();
     let other = adapter(&endpoint, 2, TOKEN);
     let ours = adapter(&endpoint, 1, TOKEN);
     let broken = conform(&ours, sample(&other, vec![TOKEN.to_owned()])).await;
@@ -181,7 +156,7 @@ async fn google_names_pass_provider_conformance() {
 
 #[tokio::test]
 async fn addresses_change_at_once_and_only_as_they_were_read() {
-    let (model, endpoint) = start().await;
+    let (model, endpoint) = start();
     let ours = adapter(&endpoint, 1, TOKEN);
     let of = |machines: &[u8]| record("www.example.test", "example.test", 60, machines);
     ours.call(&call(Verb::Create, &of(&[1]), true))
@@ -191,7 +166,10 @@ async fn addresses_change_at_once_and_only_as_they_were_read() {
         .await
         .unwrap();
     let log = model.log.lock().unwrap();
-    let mut changes = log.iter().filter(|it| it.method == "POST");
+    let mut changes = log
+        .iter()
+        .map(|it| &it.request)
+        .filter(|it| it.method == "POST");
     let exchange = changes.find(|it| it.body["deletions"][0]["type"] == "A");
     let exchange = &exchange.unwrap().body;
     assert_eq!(exchange["deletions"][0]["rrdatas"], json!(["192.0.2.1"]));
@@ -200,7 +178,7 @@ async fn addresses_change_at_once_and_only_as_they_were_read() {
 
 #[tokio::test]
 async fn a_refused_token_is_named_with_its_fix() {
-    let (_model, endpoint) = start().await;
+    let (_model, endpoint) = start();
     let ours = adapter(&endpoint, 1, "other");
     let www = record("www.example.test", "example.test", 60, &[1]);
     let error = ours
@@ -222,17 +200,20 @@ async fn google_names_match_the_discovery_document() {
     };
     let model = conforms().await;
     let log = model.log.lock().unwrap();
-    assert!(log.iter().any(|it| it.query.contains_key("pageToken")));
+    assert!(
+        log.iter()
+            .any(|it| it.request.query.contains_key("pageToken"))
+    );
     for it in log.iter() {
-        let query: Vec<_> = it.query.keys().map(String::as_str).collect();
+        let query: Vec<_> = it.request.query.keys().map(String::as_str).collect();
         let sent = Exchange {
-            method: &it.method,
-            path: &it.path,
+            method: &it.request.method,
+            path: it.request.path.trim_start_matches('/'),
             query: &query,
-            body: &it.body,
+            body: &it.request.body,
         };
         assert_eq!(document.request_mistakes(sent), Vec::<String>::new());
-        if it.status.is_success() {
+        if it.status == 200 {
             let answered = Exchange {
                 body: &it.answer,
                 ..sent

@@ -2,7 +2,6 @@
 
 use super::{TAKEN_FIX, advises, call, creates, machine, owner, record, sample};
 use quorate_adapter_contract::ProviderAdapter;
-use quorate_adapter_contract::conformance::conform;
 use quorate_dns::hosted::{
     ClusterZones, HostedAdapter, HostedRecordSet, HostedZone, HostedZoneApi, MachinesAndDns,
 };
@@ -15,6 +14,8 @@ use quorate_name_server::config;
 use quorate_name_server::serve::{
     DnsServerEvent, DnsServerHandle, DnsServerSettings, ZoneSource, serve,
 };
+use quorate_testing::conformance::conform;
+use quorate_testing::fake_server::{FakeHttpServer, FakeReaction};
 use quorate_testing::{Loopback, wait_until};
 use std::collections::BTreeMap;
 use std::net::TcpListener;
@@ -294,18 +295,10 @@ async fn dead_addresses_leave_the_answer_and_the_last_one_stays() {
 
     let second = TcpListener::bind(two.port(PORT)).unwrap();
     wait_until("the address is back", || account.addresses() == both);
-    let rank = TcpListener::bind(two.port(7_447)).unwrap();
-    let (done, stop) = std::sync::mpsc::channel();
-    std::thread::spawn(move || {
-        use std::io::{Read as _, Write as _};
-        for mut stream in rank.incoming().flatten() {
-            let _ = stream.read(&mut [0; 99]);
-            let _ = stream.write_all(b"HTTP/1.1 200 OK\r\nquorate-rank: 1\r\n\r\n");
-            if stop.try_recv().is_ok() {
-                return;
-            }
-        }
-    });
+    let rank = FakeHttpServer::start_at(two.port(7_447), |_| {
+        FakeReaction::Answer(200, vec![("quorate-rank", "1".to_owned())], String::new())
+    })
+    .await;
     wait_until("the demoted address is left out", || {
         account.addresses() == only_first
     });
@@ -314,7 +307,7 @@ async fn dead_addresses_leave_the_answer_and_the_last_one_stays() {
     wait_until("the other one is left out", || {
         account.addresses() == only_second
     });
-    done.send(()).unwrap();
+    drop(rank);
     drop(second);
     wait_until("all are dead, so all stay", || account.addresses() == both);
     watching.abort();

@@ -220,8 +220,7 @@ mod tests {
     use super::super::key_expiry::tests::{EXPIRED, PROLONGED};
     use super::*;
     use quorate_manifest::manifest::{PackageArchive, PackageRepository, ReleaseBinaries};
-    use std::io::{BufRead as _, BufReader, Write as _};
-    use std::net::TcpListener;
+    use quorate_testing::fake_server::{FakeHttpServer, FakeReaction};
 
     const KEY: &str = "/v1.35/deb/Release.key";
     const INDEX: (&str, &str) = (
@@ -232,20 +231,13 @@ mod tests {
 
     /// A server with these files, which answers with the status `otherwise` for all others.
     fn serve(files: &[(&'static str, &'static str)], otherwise: u16) -> String {
-        let (server, files) = (TcpListener::bind("127.0.0.1:0").unwrap(), files.to_vec());
-        let url = format!("http://{}", server.local_addr().unwrap());
-        std::thread::spawn(move || {
-            for mut stream in server.incoming().flatten() {
-                let lines = BufReader::new(&stream).lines().map_while(Result::ok);
-                let head: Vec<_> = lines.take_while(|it| !it.is_empty()).collect();
-                let found = files
-                    .iter()
-                    .find(|it| head[0].split(' ').nth(1) == Some(it.0));
-                let (status, body) = found.map_or((otherwise, ""), |it| (200, it.1));
-                let _ = write!(stream, "HTTP/1.0 {status} -\r\n\r\n{body}");
-            }
+        let files = files.to_vec();
+        let server = FakeHttpServer::start_in_background(move |request| {
+            let found = files.iter().find(|it| request.target == it.0);
+            let (status, body) = found.map_or((otherwise, ""), |it| (200, it.1));
+            FakeReaction::text(status, body)
         });
-        url
+        server.origin()
     }
 
     fn binaries(url: &str) -> Binaries {

@@ -1,5 +1,6 @@
 //! `scripts/kubernetes_release.sh`: installs a release of Kubernetes beside others.
 
+use quorate_testing::fake_server::{FakeHttpServer, FakeReaction};
 use quorate_testing::write_program;
 use std::fs;
 use std::io::{Read, Write};
@@ -154,11 +155,10 @@ fn release_script_tells_a_missing_release_from_a_blocked_address() {
     let folder = tempfile::tempdir().unwrap();
     let sandbox = folder.path();
     program(&sandbox.join("bin/apt-get"), "exit 1");
-    let server = TcpListener::bind("127.0.0.1:0").unwrap();
-    let from = format!("http://{}/core:/stable:", server.local_addr().unwrap());
+    let keys = ["1.35", "1.34"].map(|minor| format!("/core:/stable:/v{minor}/deb/Release.key"));
     for (statuses, code, cause) in [
         (
-            &[403, 200][..],
+            &[403_u16, 200][..],
             65,
             "there are no packages of Kubernetes 1.35",
         ),
@@ -166,19 +166,14 @@ fn release_script_tells_a_missing_release_from_a_blocked_address() {
         (&[404], 65, "there are no packages of Kubernetes 1.35"),
         (&[500], 1, "status 500"),
     ] {
-        let output = std::thread::scope(|scope| {
-            scope.spawn(|| {
-                for (status, minor) in statuses.iter().zip(["1.35", "1.34"]) {
-                    let (mut stream, _) = server.accept().unwrap();
-                    let mut asked = [0; 1024];
-                    let length = stream.read(&mut asked).unwrap();
-                    let asked = String::from_utf8_lossy(&asked[..length]);
-                    assert!(asked.contains(&format!(" /core:/stable:/v{minor}/deb/Release.key ")));
-                    write!(stream, "HTTP/1.1 {status} -\r\ncontent-length: 0\r\n\r\n").unwrap();
-                }
-            });
-            get(sandbox, "repository", &from)
+        let server = FakeHttpServer::start_in_background(move |request| {
+            let is_older = request.path.contains("/v1.34/");
+            FakeReaction::text(statuses[usize::from(is_older)], "")
         });
+        let from = format!("{}/core:/stable:", server.origin());
+        let output = get(sandbox, "repository", &from);
+        let targets: Vec<_> = server.requests().into_iter().map(|it| it.target).collect();
+        assert_eq!(targets, keys[..statuses.len()]);
         let said = String::from_utf8_lossy(&output.stderr);
         assert!(
             output.status.code() == Some(code) && said.contains(cause),

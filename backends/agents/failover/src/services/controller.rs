@@ -147,35 +147,19 @@ async fn write_status(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
-    use tokio::net::TcpListener;
+    use crate::fake_api;
 
     /// An API server that answers a field selector with this error, and any other request with two Services.
     async fn refusing_selectors(code: u16) -> Client {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let url = format!("http://{}", listener.local_addr().unwrap());
-        tokio::spawn(async move {
-            while let Ok((stream, _)) = listener.accept().await {
-                let (mut stream, mut head) = (BufReader::new(stream), String::new());
-                while stream.read_line(&mut head).await.unwrap() > 2 {}
-                let service = |kind| json!({"metadata": {"name": kind}, "spec": {"type": kind}});
-                let (code, body) = if head.contains("fieldSelector") {
-                    (
-                        code,
-                        json!({"kind": "Status", "status": "Failure", "code": code}),
-                    )
-                } else {
-                    (
-                        200,
-                        json!({"items": [service("NodePort"), service("LoadBalancer")]}),
-                    )
-                };
-                let response = format!("HTTP/1.1 {code} X\r\nconnection: close\r\n\r\n{body}");
-                stream.write_all(response.as_bytes()).await.unwrap();
+        let respond = move |request: &str| {
+            let service = |kind| json!({"metadata": {"name": kind}, "spec": {"type": kind}});
+            if request.contains("fieldSelector") {
+                json!(code)
+            } else {
+                json!({"items": [service("NodePort"), service("LoadBalancer")]})
             }
-        });
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        Client::try_from(kube::Config::new(url.parse().unwrap())).unwrap()
+        };
+        fake_api::serve(respond).await.0
     }
 
     #[tokio::test]

@@ -5,6 +5,7 @@ use crate::config::from_lines;
 use hickory_proto::op::{Message, MessageType, OpCode, Query};
 use hickory_proto::rr::{Name, RecordType};
 use quorate_testing::Loopback;
+use quorate_testing::fake_server::{FakeHttpServer, FakeReaction};
 use std::collections::BTreeSet;
 use std::str::FromStr;
 use std::sync::Mutex;
@@ -12,7 +13,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpStream, UdpSocket};
-use tokio::task::JoinHandle;
 
 /// How long something may take on a busy machine. It usually takes milliseconds.
 const SOON: Duration = Duration::from_secs(60);
@@ -196,26 +196,9 @@ async fn reload_loses_no_query() {
     asking.await.unwrap();
 }
 
-/// A server that runs until it is dropped.
-struct HttpBackend(JoinHandle<()>);
-
-impl Drop for HttpBackend {
-    fn drop(&mut self) {
-        self.0.abort();
-    }
-}
-
 /// A web server that always answers with one status.
-async fn backend(host: &Loopback, status: u16) -> HttpBackend {
-    let listener = TcpListener::bind(host.port(PORT)).await.unwrap();
-    HttpBackend(tokio::spawn(async move {
-        while let Ok((mut line, _)) = listener.accept().await {
-            let mut heard = [0; 1_000];
-            let _ = line.read(&mut heard).await;
-            let text = format!("HTTP/1.1 {status} x\r\ncontent-length: 0\r\n\r\n");
-            let _ = line.write_all(text.as_bytes()).await;
-        }
-    }))
+async fn backend(host: &Loopback, status: u16) -> FakeHttpServer {
+    FakeHttpServer::start_at(host.port(PORT), move |_| FakeReaction::text(status, "")).await
 }
 
 /// Two hosts for backends, and their addresses in the order in which they are compared.
@@ -253,14 +236,14 @@ async fn health_checks_remove_and_restore_an_address() {
         // No answer is slow enough for this timeout, however busy the machine is.
         let (server, heard) = started(watching(addresses, protocol, "50s", &[])).await;
         let at = server.addresses()[0];
-        let sick = if protocol == "tcp" {
+        let sick: Box<dyn Send> = if protocol == "tcp" {
             // Accepts connections and closes them, as a load balancer without backends does.
             let listener = TcpListener::bind(hosts[1].port(PORT)).await.unwrap();
-            HttpBackend(tokio::spawn(async move {
-                while listener.accept().await.is_ok() {}
-            }))
+            let mut task = JoinSet::new();
+            task.spawn(async move { while listener.accept().await.is_ok() {} });
+            Box::new(task)
         } else {
-            backend(&hosts[1], 503).await
+            Box::new(backend(&hosts[1], 503).await)
         };
         let given = until(at, "www.e.test.", &[first]).await;
         assert_eq!(given.len(), 1, "{heard:?}");
@@ -308,15 +291,10 @@ async fn a_demoted_address_is_omitted_unless_it_is_the_last_healthy_one() {
         .insert(label, "7447".to_owned());
     // The rank port of the first address never responds, as if it were behind a firewall.
     let _silent = TcpListener::bind(hosts[0].port(7_447)).await.unwrap();
-    let listener = TcpListener::bind(hosts[1].port(7_447)).await.unwrap();
-    let demotion = HttpBackend(tokio::spawn(async move {
-        while let Ok((mut stream, _)) = listener.accept().await {
-            let _ = stream.read(&mut [0; 99]).await;
-            let _ = stream
-                .write_all(b"HTTP/1.1 200 OK\r\nquorate-rank: 1\r\n\r\n")
-                .await;
-        }
-    }));
+    let demotion = FakeHttpServer::start_at(hosts[1].port(7_447), |_| {
+        FakeReaction::Answer(200, vec![("quorate-rank", "1".to_owned())], String::new())
+    })
+    .await;
     let _second = backend(&hosts[1], 200).await;
     let (server, heard) = started(ZoneSource::Given(file)).await;
     let expect = async |wanted: &[&str]| {
@@ -332,21 +310,18 @@ async fn a_demoted_address_is_omitted_unless_it_is_the_last_healthy_one() {
 }
 
 /// A peer whose vote is always that the first address is sick.
-async fn peer(name: &'static str, addresses: &[String; 2]) -> (SocketAddr, JoinHandle<()>) {
+async fn peer(name: &'static str, addresses: &[String; 2]) -> FakeHttpServer {
     let address = |host: &str, sick: bool| {
         serde_json::json!({"target": format!("tcp://{host}:{PORT}"), "sick": false,
                            "own": {"sick": sick, "ageMs": 1}, "votesAgainst": 0, "votes": 0})
     };
     let text = serde_json::json!({"instance": name, "zones": [], "allSick": [],
         "addresses": [address(&addresses[0], true), address(&addresses[1], false)]});
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let at = listener.local_addr().unwrap();
-    let routes = axum::Router::new().route(
-        "/status",
-        axum::routing::get(move || async move { axum::Json(text) }),
-    );
-    let task = tokio::spawn(async move { axum::serve(listener, routes).await.unwrap() });
-    (at, task)
+    FakeHttpServer::start(move |request| {
+        assert_eq!(request.path, "/status");
+        FakeReaction::json(200, &text)
+    })
+    .await
 }
 
 #[tokio::test]
@@ -359,15 +334,13 @@ async fn peers_votes_decide_about_an_address() {
         peer("second", &addresses).await,
     ];
     // Our checks succeed at both addresses; two of three votes say that the first is sick.
-    let status = peers.each_ref().map(|(at, _)| *at);
+    let status = peers.each_ref().map(|peer| peer.address);
     let (server, heard) = started(watching(&addresses, "tcp", "2s", &status)).await;
     let at = server.addresses()[0];
     let given = until(at, "www.e.test.", &[second]).await;
     assert_eq!(given.len(), 1, "{heard:?}");
     // Without the peers, only our own vote counts.
-    for (_, task) in peers {
-        task.abort();
-    }
+    drop(peers);
     let given = until(at, "www.e.test.", &[first, second]).await;
     assert_eq!(given.len(), 2, "{heard:?}");
     server.stop().await;

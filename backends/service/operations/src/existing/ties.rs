@@ -69,13 +69,11 @@ mod tests {
     use crate::messages::Messages;
     use quorate_cluster::KubeconfigSearch;
     use quorate_kubernetes::Objects;
+    use quorate_testing::fake_server::{FakeHttpServer, FakeReaction};
     use serde_json::{Value, json};
-    use std::io::{BufRead as _, BufReader, Write as _};
-    use std::net::TcpListener;
 
     fn respond(path: &str) -> Value {
         let list = |version: &str, kind: &str, metadata: Value| json!({"apiVersion": version, "kind": kind, "metadata": {}, "items": [{"metadata": metadata}]});
-        assert!(!path.contains("secrets"));
         match path {
             "/apis/apiregistration.k8s.io/v1/apiservices" => list(
                 "apiregistration.k8s.io/v1",
@@ -107,20 +105,12 @@ mod tests {
 
     #[tokio::test]
     async fn ties_are_listed_and_a_denied_kind_is_not_checked() {
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let url = format!("http://{}", listener.local_addr().unwrap());
-        std::thread::spawn(move || {
-            for mut stream in listener.incoming().flatten() {
-                let lines = BufReader::new(&stream).lines().map_while(Result::ok);
-                let head: Vec<String> = lines.take_while(|it| !it.is_empty()).collect();
-                let body = respond(head[0].split([' ', '?']).nth(1).unwrap());
-                let code = body["code"].as_u64().unwrap_or(200);
-                let response = format!("HTTP/1.1 {code} -\r\nconnection: close\r\n\r\n{body}");
-                stream.write_all(response.as_bytes()).unwrap();
-            }
+        let server = FakeHttpServer::start_in_background(|request| {
+            let body = respond(&request.path);
+            FakeReaction::json(body["code"].as_u64().unwrap_or(200) as u16, &body)
         });
         let config = json!({"apiVersion": "v1", "kind": "Config", "current-context": "a",
-            "clusters": [{"name": "a", "cluster": {"server": url}}], "users": [{"name": "a", "user": {}}],
+            "clusters": [{"name": "a", "cluster": {"server": server.origin()}}], "users": [{"name": "a", "user": {}}],
             "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}]});
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), config.to_string()).unwrap();
@@ -145,6 +135,12 @@ mod tests {
         assert!(
             gaps.starts_with("configmaps (not listed") && !gaps.contains("the input"),
             "{gaps}"
+        );
+        assert!(
+            server
+                .requests()
+                .iter()
+                .all(|it| !it.path.contains("secrets"))
         );
     }
 }

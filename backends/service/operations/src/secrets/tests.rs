@@ -7,11 +7,10 @@ use super::values::SecretValues;
 use quorate_cluster::KubeconfigSearch;
 use quorate_manifest::manifest::Provider;
 use quorate_manifest::yaml;
+use quorate_testing::fake_server::{FakeHttpServer, FakeReaction};
 use quorate_vendor_http::UserEnvironment;
 use serde_json::json;
 use std::fs;
-use std::io::{BufRead as _, BufReader, Write as _};
-use std::net::TcpListener;
 
 fn secret(namespace: &str, fields: &str) -> String {
     format!("{{kind: Secret, metadata: {{name: login, namespace: '{namespace}'}}, {fields}}}")
@@ -146,20 +145,13 @@ fn ssh_key_gets_the_line_endings_that_openssh_needs() {
 
 #[tokio::test]
 async fn named_context_is_asked_once_for_a_secret() {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let secret = json!({"metadata": {}, "data": {"key": "b25l"}});
+    let server = FakeHttpServer::start_in_background(move |_| FakeReaction::json(200, &secret));
     let kubeconfig = json!({
         "current-context": "other",
         "contexts": [{"name": "management", "context": {"cluster": "a", "user": "a"}}],
-        "clusters": [{"name": "a", "cluster": {"server": format!("http://{}", listener.local_addr().unwrap())}}],
+        "clusters": [{"name": "a", "cluster": {"server": server.origin()}}],
         "users": [{"name": "a", "user": {"token": "t"}}],
-    });
-    let server = std::thread::spawn(move || {
-        let (mut stream, _) = listener.accept().unwrap();
-        let lines = BufReader::new(&stream).lines().map(Result::unwrap);
-        let head: Vec<_> = lines.take_while(|line| !line.is_empty()).collect();
-        let body = json!({"metadata": {}, "data": {"key": "b25l"}});
-        write!(stream, "HTTP/1.0 200 OK\r\n\r\n{body}").unwrap();
-        head
     });
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(file.path(), kubeconfig.to_string()).unwrap();
@@ -168,5 +160,8 @@ async fn named_context_is_asked_once_for_a_secret() {
         let values = responses.get(&search, "management", "ns", "login").unwrap();
         assert_eq!(values.required("key"), Ok("one"));
     }
-    assert!(server.join().unwrap()[0].starts_with("GET /api/v1/namespaces/ns/secrets/login"));
+    let requests = server.requests();
+    assert_eq!(requests.len(), 1);
+    assert_eq!(requests[0].method, "GET");
+    assert_eq!(requests[0].path, "/api/v1/namespaces/ns/secrets/login");
 }

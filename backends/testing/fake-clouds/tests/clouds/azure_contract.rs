@@ -12,13 +12,12 @@ use quorate_model::resource::{
 };
 use quorate_providers::azure::{AzureAdapter, AzureApi};
 use quorate_providers::cloud::{ObjectFilter, VendorApi as _};
-use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest, exchange};
+use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, forward};
 use quorate_testing::openapi::{read, specs_folder};
 use quorate_vendor_http::http::HttpRequest;
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
-use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use tokio::net::TcpListener;
 use tokio::task::block_in_place;
@@ -44,25 +43,6 @@ const MODELS: [(&str, &str); 8] = [
     ("networkinterfaces", "network.NetworkInterface"),
     ("publicipaddresses", "network.PublicIPAddress"),
 ];
-
-/// Forwards a request to the fake cloud, and returns status and body of its answer.
-fn forward(request: &ReceivedRequest, to: SocketAddr) -> (u16, String) {
-    let path = request.path.strip_prefix("/v1").expect("of the fake");
-    let mut url = reqwest::Url::parse(&format!("http://{to}{path}")).unwrap();
-    url.query_pairs_mut().extend_pairs(&request.query);
-    let query = url.query().unwrap_or_default();
-    let mut head = format!("{} {path}?{query} HTTP/1.1\r\n", request.method);
-    for name in ["authorization", "if-none-match"] {
-        if let Some(value) = request.headers.get(name) {
-            head.push_str(&format!("{name}: {value}\r\n"));
-        }
-    }
-    let (text, length) = (&request.text, request.text.len());
-    let whole =
-        format!("{head}host: {to}\r\nconnection: close\r\ncontent-length: {length}\r\n\r\n{text}");
-    let (status, _, body) = exchange(&whole, to);
-    (status, body)
-}
 
 fn adapter(endpoint: String, mut provider: Value) -> AzureAdapter {
     let secret = json!({"tenantId": "t", "clientId": "c", "clientSecret": "s",
@@ -206,13 +186,13 @@ async fn all_bodies() -> (Vec<RecordedBody>, Vec<RecordedBody>) {
     let responses = Arc::new(Mutex::new(Vec::new()));
     let heard = Arc::clone(&responses);
     let fake = FakeHttpServer::start(move |request| {
-        let (status, text) = block_in_place(|| forward(request, to));
-        if (200..300).contains(&status) {
-            let body = serde_json::from_str(&text).unwrap_or_default();
-            let response = (request.method.clone(), request.path.clone(), body);
-            heard.lock().unwrap().push(response);
+        let response = block_in_place(|| forward(request, to));
+        if let FakeReaction::Answer(200..300, _, text) = &response {
+            let body = serde_json::from_str(text).unwrap_or_default();
+            let recorded = (request.method.clone(), request.path.clone(), body);
+            heard.lock().unwrap().push(recorded);
         }
-        FakeReaction::Answer(status, Vec::new(), text)
+        response
     })
     .await;
     use_company_subnet(&cloud, &fake.url()).await;

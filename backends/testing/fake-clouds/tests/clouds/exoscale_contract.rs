@@ -7,10 +7,9 @@ use quorate_dns::hosted::{ExoscaleDns, HostedRecordSet, HostedZoneApi as _};
 use quorate_manifest::time::Span;
 use quorate_model::call::Verb;
 use quorate_providers::exoscale::ExoscaleAdapter;
-use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest, exchange};
+use quorate_testing::fake_server::{FakeHttpServer, forward_unchanged};
 use quorate_testing::openapi::{read, specs_folder, violations};
 use serde_json::{Value, json};
-use std::net::SocketAddr;
 use tokio::task::block_in_place;
 
 /// Creates, changes and deletes record sets, and checks each result.
@@ -56,35 +55,6 @@ async fn records_are_created_changed_and_deleted() {
     change_records(cloud.endpoint()).await;
 }
 
-/// Keeps the signature, and the host from which the fake derives the endpoints of zones.
-fn forward(request: &ReceivedRequest, to: SocketAddr) -> FakeReaction {
-    let query = Vec::from_iter(
-        request
-            .query
-            .iter()
-            .map(|(name, value)| format!("{name}={value}")),
-    );
-    let mut head = vec![format!(
-        "{} {}?{} HTTP/1.1",
-        request.method,
-        request.path,
-        query.join("&")
-    )];
-    head.extend(
-        request
-            .headers
-            .iter()
-            .map(|(name, value)| format!("{name}: {value}")),
-    );
-    let text = format!(
-        "{}\r\nconnection: close\r\n\r\n{}",
-        head.join("\r\n"),
-        request.text
-    );
-    let (status, _, body) = exchange(&text, to);
-    FakeReaction::Answer(status, Vec::new(), body)
-}
-
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn exoscale_requests_match_the_openapi_document() {
@@ -93,7 +63,9 @@ async fn exoscale_requests_match_the_openapi_document() {
     };
     let cloud = fixture::cloud(FIXTURE.fast(1)).await;
     let to = cloud.address();
-    let proxy = FakeHttpServer::start(move |request| block_in_place(|| forward(request, to))).await;
+    let proxy =
+        FakeHttpServer::start(move |request| block_in_place(|| forward_unchanged(request, to)))
+            .await;
     let endpoint = format!("http://{}/v2", proxy.address);
     change_records(endpoint.clone()).await;
     let instance = FIXTURE.instance(1, Some(Secret::new((FIXTURE.secret)(TOKEN))));

@@ -9,44 +9,13 @@ use quorate_model::mesh::PeerTable;
 use quorate_model::resource::{OpenPort, Resource, ResourceId, ResourceSpec};
 use quorate_providers::cloud::{ObjectFilter, VendorApi as _};
 use quorate_providers::openstack::{OpenStackAdapter, OpenStackApi};
-use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest, exchange};
+use quorate_testing::fake_server::{FakeHttpServer, forward_unchanged};
 use quorate_testing::nova::sample;
 use quorate_testing::openapi::specs_folder;
 use serde_json::{Value, json};
-use std::net::SocketAddr;
 use std::sync::Arc;
 use tokio::net::TcpListener;
 use tokio::task::block_in_place;
-
-/// Forwards a request to the fake cloud, which answers with addresses of the proxy.
-fn forward(request: &ReceivedRequest, to: SocketAddr) -> FakeReaction {
-    let mut url = reqwest::Url::parse(&format!("http://{to}{}", request.path)).unwrap();
-    if !request.query.is_empty() {
-        url.query_pairs_mut().extend_pairs(&request.query);
-    }
-    let query = url
-        .query()
-        .map_or_else(String::new, |query| format!("?{query}"));
-    let header = |name: &str| request.headers.get(name).cloned().unwrap_or_default();
-    let text = format!(
-        "{} {}{query} HTTP/1.1\r\nhost: {}\r\nconnection: close\r\nx-auth-token: {}\r\n\
-         content-length: {}\r\n\r\n{}",
-        request.method,
-        request.path,
-        header("host"),
-        header("x-auth-token"),
-        request.text.len(),
-        request.text,
-    );
-    // The request for a token has none.
-    let text = text.replace("x-auth-token: \r\n", "");
-    let (status, head, body) = exchange(&text, to);
-    let token = head
-        .lines()
-        .find_map(|row| row.strip_prefix("x-subject-token: "));
-    let headers = token.map(|token| ("x-subject-token", token.to_owned()));
-    FakeReaction::Answer(status, headers.into_iter().collect(), body)
-}
 
 fn adapter(endpoint: String) -> OpenStackAdapter {
     let account = json!({"username": "a", "password": "b", "project_name": "p"});
@@ -108,7 +77,9 @@ async fn created_server() -> (Value, Value) {
     };
     let cloud = serve(listener, settings).await.unwrap();
     let to = cloud.address();
-    let proxy = FakeHttpServer::start(move |request| block_in_place(|| forward(request, to))).await;
+    let proxy =
+        FakeHttpServer::start(move |request| block_in_place(|| forward_unchanged(request, to)))
+            .await;
     let adapter = adapter(format!("http://{}/identity/v3", proxy.address));
     for resource in wanted() {
         let call = Call {

@@ -4,10 +4,10 @@ use super::simulated::{SimulatedZone, text};
 use super::{KEY, ZONE, adapter};
 use crate::{call, record};
 use quorate_adapter_contract::ProviderAdapter;
-use quorate_adapter_contract::conformance::{ConformanceSample, conform};
 use quorate_model::call::{ErrorClass, Verb};
 use quorate_model::resource::{Resource, ResourceSpec};
 use quorate_name_server::check::{CheckProtocol, HealthCheck};
+use quorate_testing::conformance::{ConformanceSample, conform};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -73,7 +73,7 @@ fn checks(zone: &SimulatedZone) -> Vec<String> {
 #[tokio::test]
 async fn checked_names_pass_provider_conformance() {
     let zone = SimulatedZone::default();
-    let endpoint = zone.serve().await;
+    let endpoint = zone.serve();
     let (ours, other) = (adapter(&endpoint, 1), adapter(&endpoint, 2));
     assert_eq!(conform(&ours, sample(&other)).await, Vec::<String>::new());
     assert!(zone.sets.lock().unwrap().is_empty() && checks(&zone).is_empty());
@@ -82,7 +82,7 @@ async fn checked_names_pass_provider_conformance() {
 #[tokio::test]
 async fn each_address_has_one_check_as_long_as_the_manifest_asks_for_it() {
     let zone = SimulatedZone::default();
-    let ours = adapter(&zone.serve().await, 1);
+    let ours = adapter(&zone.serve(), 1);
     let make = async |verb, name, machines: &[u8], by_provider: bool| {
         let plain = record(name, ZONE, 60, machines);
         let resource = if by_provider { checked(&plain) } else { plain };
@@ -111,7 +111,7 @@ async fn each_address_has_one_check_as_long_as_the_manifest_asks_for_it() {
 async fn only_checked_names_need_the_permission_for_checks() {
     let zone = SimulatedZone::default();
     zone.forbids_checks.store(true, Ordering::Relaxed);
-    let ours = adapter(&zone.serve().await, 1);
+    let ours = adapter(&zone.serve(), 1);
     let plain = record(WWW, ZONE, 60, &[1]);
     for verb in [Verb::Create, Verb::Update, Verb::Delete] {
         ours.call(&call(verb, &plain, true)).await.unwrap();
@@ -123,7 +123,7 @@ async fn only_checked_names_need_the_permission_for_checks() {
 #[tokio::test]
 async fn a_name_stays_while_its_checks_cannot_be_deleted() {
     let zone = SimulatedZone::default();
-    let ours = adapter(&zone.serve().await, 1);
+    let ours = adapter(&zone.serve(), 1);
     let plain = record(WWW, ZONE, 60, &[1]);
     let create = call(Verb::Create, &checked(&plain), true);
     ours.call(&create).await.unwrap();

@@ -1,15 +1,11 @@
 //! A simulated API of Route 53: one public zone, a private one of the same name, and health checks.
 
 use super::ZONE;
-use axum::Router;
-use axum::extract::{Path, Query, State};
-use axum::http::{HeaderMap, StatusCode};
-use axum::routing::{delete, get, post};
+use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
 use quorate_vendor_http::xml::{XmlElement, element};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
-use tokio::net::TcpListener;
 
 /// Record sets by reversed name, type and identifier, as Route 53 sorts them.
 type RecordSets = BTreeMap<RecordPlace, XmlElement>;
@@ -27,7 +23,7 @@ pub(super) struct SimulatedZone {
     pub(super) forbids_checks: Arc<AtomicBool>,
 }
 
-type Answer = (StatusCode, String);
+type Answer = (u16, String);
 
 pub(super) fn text(set: &XmlElement, name: &str) -> String {
     set.at(name).map_or(String::new(), |it| it.text.clone())
@@ -42,20 +38,20 @@ pub(super) fn place(name: &str, kind: &str, identifier: &str) -> RecordPlace {
     )
 }
 
-fn signed(headers: &HeaderMap) -> bool {
-    let proof = headers.get("authorization").and_then(|it| it.to_str().ok());
+fn signed(request: &ReceivedRequest) -> bool {
+    let proof = request.headers.get("authorization");
     proof.is_some_and(|proof| {
         proof.contains("Credential=AKIDEXAMPLE/")
             && proof.contains("/us-east-1/route53/aws4_request")
     })
 }
 
-async fn zones(headers: HeaderMap) -> Answer {
-    if !signed(&headers) {
+fn zones(request: &ReceivedRequest) -> Answer {
+    if !signed(request) {
         let error =
             element("Error").with_children([element("Code").with_text("InvalidClientTokenId")]);
         let answer = element("ErrorResponse").with_children([error]);
-        return (StatusCode::FORBIDDEN, answer.write());
+        return (403, answer.write());
     }
     let zone = |id: &str, private: bool| {
         let private = element("PrivateZone").with_text(private);
@@ -67,16 +63,11 @@ async fn zones(headers: HeaderMap) -> Answer {
     };
     let all = element("HostedZones").with_children([zone("Z0", true), zone("Z1", false)]);
     let answer = element("ListHostedZonesByNameResponse").with_children([all]);
-    (StatusCode::OK, answer.write())
+    (200, answer.write())
 }
 
 /// Pages of two, so that every list has several.
-async fn list(
-    State(zone): State<SimulatedZone>,
-    Path(id): Path<String>,
-    Query(query): Query<BTreeMap<String, String>>,
-) -> Answer {
-    assert_eq!(id, "Z1");
+fn list(zone: &SimulatedZone, query: &BTreeMap<String, String>) -> Answer {
     let value = |name: &str| query.get(name).map_or("", String::as_str);
     let from = match value("name") {
         "" => RecordPlace::default(),
@@ -99,19 +90,14 @@ async fn list(
         answer = answer
             .with_children(identifier.map(|it| element("NextRecordIdentifier").with_text(it)));
     }
-    (StatusCode::OK, answer.write())
+    (200, answer.write())
 }
 
 /// All changes of a batch, or none.
-async fn change(
-    State(zone): State<SimulatedZone>,
-    Path(id): Path<String>,
-    headers: HeaderMap,
-    body: String,
-) -> Answer {
-    assert!(id == "Z1" && signed(&headers));
-    zone.requests.lock().unwrap().push(body.clone());
-    let batch = XmlElement::parse(&body).unwrap();
+fn change(zone: &SimulatedZone, request: &ReceivedRequest) -> Answer {
+    assert!(signed(request));
+    zone.requests.lock().unwrap().push(request.text.clone());
+    let batch = XmlElement::parse(&request.text).unwrap();
     let mut sets = zone.sets.lock().unwrap();
     let mut new = sets.clone();
     for change in &batch.at("ChangeBatch/Changes").unwrap().children {
@@ -146,12 +132,12 @@ async fn change(
         let message = element("Message").with_text(message);
         let refused = element("InvalidChangeBatch")
             .with_children([element("Messages").with_children([message])]);
-        return (StatusCode::BAD_REQUEST, refused.write());
+        return (400, refused.write());
     }
     *sets = new;
     let info = element("ChangeInfo").with_children([element("Status").with_text("PENDING")]);
     let answer = element("ChangeResourceRecordSetsResponse").with_children([info]);
-    (StatusCode::OK, answer.write())
+    (200, answer.write())
 }
 
 fn health_check(id: &str, request: &XmlElement) -> XmlElement {
@@ -160,16 +146,10 @@ fn health_check(id: &str, request: &XmlElement) -> XmlElement {
 }
 
 /// Pages of two.
-async fn list_checks(
-    State(zone): State<SimulatedZone>,
-    Query(query): Query<BTreeMap<String, String>>,
-) -> Answer {
+fn list_checks(zone: &SimulatedZone, query: &BTreeMap<String, String>) -> Answer {
     if zone.forbids_checks.load(Ordering::Relaxed) {
         let error = element("Error").with_children([element("Code").with_text("AccessDenied")]);
-        return (
-            StatusCode::FORBIDDEN,
-            element("ErrorResponse").with_children([error]).write(),
-        );
+        return (403, element("ErrorResponse").with_children([error]).write());
     }
     let checks = zone.checks.lock().unwrap();
     let mut rest = checks.range(query.get("marker").cloned().unwrap_or_default()..);
@@ -184,10 +164,10 @@ async fn list_checks(
     let answer = element("ListHealthChecksResponse")
         .with_children([page, element("IsTruncated").with_text(next.is_some())])
         .with_children(next);
-    (StatusCode::OK, answer.write())
+    (200, answer.write())
 }
 
-async fn create_check(State(zone): State<SimulatedZone>, body: String) -> Answer {
+fn create_check(zone: &SimulatedZone, body: String) -> Answer {
     let request = XmlElement::parse(&body).unwrap();
     assert!(text(&request, "CallerReference").len() <= 64, "{body}");
     let mut requests = zone.requests.lock().unwrap();
@@ -196,39 +176,40 @@ async fn create_check(State(zone): State<SimulatedZone>, body: String) -> Answer
     let answer = element("CreateHealthCheckResponse").with_children([health_check(&id, &request)]);
     zone.checks.lock().unwrap().insert(id, request);
     if zone.loses_answer.swap(false, Ordering::Relaxed) {
-        (StatusCode::GATEWAY_TIMEOUT, String::new())
+        (504, String::new())
     } else {
-        (StatusCode::CREATED, answer.write())
+        (201, answer.write())
     }
 }
 
-async fn delete_check(State(zone): State<SimulatedZone>, Path(id): Path<String>) -> Answer {
+fn delete_check(zone: &SimulatedZone, id: &str) -> Answer {
     let sets = zone.sets.lock().unwrap();
     assert!(
         sets.values().all(|set| text(set, "HealthCheckId") != id),
         "{id} is in use"
     );
-    zone.checks.lock().unwrap().remove(&id).unwrap();
-    (StatusCode::OK, element("DeleteHealthCheckResponse").write())
+    zone.checks.lock().unwrap().remove(id).unwrap();
+    (200, element("DeleteHealthCheckResponse").write())
 }
 
 impl SimulatedZone {
     /// Its address. The server ends with the test.
-    pub(super) async fn serve(&self) -> String {
-        let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
-        let address = listener.local_addr().unwrap();
-        let records = "/2013-04-01/hostedzone/{id}/rrset";
-        let router = Router::new()
-            .route("/2013-04-01/hostedzonesbyname", get(zones))
-            .route(
-                "/2013-04-01/healthcheck",
-                get(list_checks).post(create_check),
-            )
-            .route("/2013-04-01/healthcheck/{id}", delete(delete_check))
-            .route(records, get(list))
-            .route(&format!("{records}/"), post(change))
-            .with_state(self.clone());
-        tokio::spawn(async move { axum::serve(listener, router).await });
-        format!("http://{address}")
+    pub(super) fn serve(&self) -> String {
+        let zone = self.clone();
+        let server = FakeHttpServer::start_in_background(move |request| {
+            let path = request.path.strip_prefix("/2013-04-01/").unwrap();
+            let parts: Vec<_> = path.split('/').collect();
+            let (status, body) = match (request.method.as_str(), parts.as_slice()) {
+                ("GET", ["hostedzonesbyname"]) => zones(request),
+                ("GET", ["hostedzone", "Z1", "rrset"]) => list(&zone, &request.query),
+                ("POST", ["hostedzone", "Z1", "rrset", ""]) => change(&zone, request),
+                ("GET", ["healthcheck"]) => list_checks(&zone, &request.query),
+                ("POST", ["healthcheck"]) => create_check(&zone, request.text.clone()),
+                ("DELETE", ["healthcheck", id]) => delete_check(&zone, id),
+                _ => panic!("unexpected request: {request:?}"),
+            };
+            FakeReaction::text(status, body)
+        });
+        server.origin()
     }
 }
