@@ -7,8 +7,8 @@ mod list;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use list::failed;
 pub use list::{DiskItem, ListedPrices, MachineItem, MachineRate, PriceQuestion};
+pub(crate) use list::{failed, public_client};
 
 use crate::{aws, azure, cloudrift, digitalocean, exoscale, google, hetzner, oci, verda};
 use quorate_adapter_contract::{PreflightProblem, ProviderInstance};

@@ -1,14 +1,13 @@
 //! The prices of machines and managed disks, from the Retail Prices API. It needs no credentials.
 
-use crate::prices::{ListedPrices, PriceQuestion, failed};
+use crate::prices::{ListedPrices, PriceQuestion, failed, public_client};
 use jiff::Timestamp;
 use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_model::call::ApiError;
 use quorate_vendor_http::azure::DIALECT;
-use quorate_vendor_http::http::{ApiClient, ApiDialect, ApiTimeouts, SecretsInBody};
+use quorate_vendor_http::http::{ApiClient, ApiDialect};
 use serde::Deserialize;
 use serde_json::json;
-use std::sync::Arc;
 
 const ENDPOINT: &str = "https://prices.azure.com";
 
@@ -34,10 +33,7 @@ pub(crate) async fn list_prices(
     endpoint: Option<String>,
     question: &PriceQuestion,
 ) -> Result<ListedPrices, PreflightProblem> {
-    // Plain http leads to a simulated Azure on this machine, and a rehearsal asks nobody else.
-    let simulated = endpoint.as_deref().filter(|it| it.starts_with("http://"));
-    let (endpoint, nobody) = (simulated.unwrap_or(ENDPOINT), SecretsInBody(Vec::new()));
-    let api = ApiClient::authorized(endpoint, Arc::new(nobody), PRICES, ApiTimeouts::default())?;
+    let api = public_client(endpoint.as_deref(), ENDPOINT, PRICES)?;
     let listed = ask(&api, question).await;
     listed.map_err(failed(instance, PRICES.token_fix))
 }

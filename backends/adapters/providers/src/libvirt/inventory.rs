@@ -66,6 +66,13 @@ impl LibvirtAdapter {
         Ok(Reply::List(list))
     }
 
+    /// Returns the XML of a network or a domain with its metadata, if the object belongs to this cluster.
+    fn parse_if_ours(&self, xml: Option<&str>) -> Option<(XmlElement, LibvirtMetadata)> {
+        let xml = XmlElement::parse(xml?)?;
+        let record = LibvirtMetadata::from_element(&xml)?;
+        (record.labels.owner == self.instance.owner).then_some((xml, record))
+    }
+
     /// Networks and firewalls.
     async fn list_networks(
         &self,
@@ -82,12 +89,7 @@ impl LibvirtAdapter {
                 .network_xml(&named)
                 .await
                 .map_err(error_while(LISTING))?;
-            let Some(xml) = xml.as_deref().and_then(XmlElement::parse) else {
-                continue;
-            };
-            let Some(record) = LibvirtMetadata::from_element(&xml)
-                .filter(|r| r.labels.owner == self.instance.owner)
-            else {
+            let Some((xml, record)) = self.parse_if_ours(xml.as_deref()) else {
                 continue;
             };
             if record.labels.kind == Kind::Firewall {
@@ -133,12 +135,7 @@ impl LibvirtAdapter {
                 .domain_xml(&named)
                 .await
                 .map_err(error_while(LISTING))?;
-            let Some(xml) = xml.as_deref().and_then(XmlElement::parse) else {
-                continue;
-            };
-            let Some(record) = LibvirtMetadata::from_element(&xml)
-                .filter(|r| r.labels.owner == self.instance.owner)
-            else {
+            let Some((xml, record)) = self.parse_if_ours(xml.as_deref()) else {
                 continue;
             };
             let domain = LibvirtDomain::observe(session, named, xml, record).await?;

@@ -1,12 +1,10 @@
 //! The prices of flexible shapes and block volumes. They are public, and equal in all commercial regions.
 
 use super::shapes::flexible;
-use crate::prices::{ListedPrices, PriceQuestion, failed};
+use crate::prices::{ListedPrices, PriceQuestion, failed, public_client};
 use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
-use quorate_vendor_http::http::{ApiClient, ApiTimeouts, SecretsInBody};
 use quorate_vendor_http::oci::DIALECT;
 use serde_json::Value;
-use std::sync::Arc;
 
 const PATH: &str = "/pls/apex/cetools/api/v1/products/";
 
@@ -24,10 +22,7 @@ pub(crate) async fn list_prices(
     endpoint: Option<String>,
     question: &PriceQuestion,
 ) -> Result<ListedPrices, PreflightProblem> {
-    let simulated = endpoint.as_deref().filter(|it| it.starts_with("http://"));
-    let endpoint = simulated.unwrap_or("https://apexapps.oracle.com");
-    let nobody = Arc::new(SecretsInBody(Vec::new()));
-    let api = ApiClient::authorized(endpoint, nobody, DIALECT, ApiTimeouts::default())?;
+    let api = public_client(endpoint.as_deref(), "https://apexapps.oracle.com", DIALECT)?;
     let parts = api.list(PATH, &[("currencyCode", "USD")], "items").await;
     let parts: Vec<Value> = parts.map_err(failed(instance, PreflightProblem::NO_ANSWER_FIX))?;
     let cost = |number: &str, units: u32| {

@@ -2,7 +2,9 @@
 
 use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_model::call::{ApiError, ErrorClass};
+use quorate_vendor_http::http::{ApiClient, ApiDialect, ApiTimeouts, SecretsInBody};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// A machine type in a region.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -90,6 +92,18 @@ impl ListedPrices {
         let price = price.filter(|price| price.is_finite() && *price > 0.0);
         self.disks.extend(price.map(|price| (item.clone(), price)));
     }
+}
+
+/// Returns a client without credentials for the price list at `public_url`. A provider's `endpoint` with plain HTTP
+/// is a simulated cloud, which replaces that URL: a rehearsal sends no request elsewhere.
+pub(crate) fn public_client(
+    endpoint: Option<&str>,
+    public_url: &str,
+    dialect: ApiDialect,
+) -> Result<ApiClient, PreflightProblem> {
+    let simulated = endpoint.filter(|it| it.starts_with("http://"));
+    let (url, anonymous) = (simulated.unwrap_or(public_url), SecretsInBody(Vec::new()));
+    ApiClient::authorized(url, Arc::new(anonymous), dialect, ApiTimeouts::default())
 }
 
 /// Turns a failed request into a problem. `access_fix` says how to get access to the price API.
