@@ -1,17 +1,16 @@
 //! What new accounts and bad days do to a first `apply`. A proxy in front of each fake cloud changes single answers
 //! to those that the vendor's documents or its users show.
 
+use crate::fixture;
 use quorate_adapter_contract::{ProviderAdapter, ProviderInstance, Secret};
-use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudSettings, serve};
-use quorate_model::call::{AdapterId, Call, CallResult, IdempotencyKey, Verb};
-use quorate_model::mesh::PeerTable;
+use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudSettings};
+use quorate_model::call::{CallResult, Verb};
 use quorate_model::resource::Resource;
 use quorate_providers::host_key::HostKey;
 use quorate_providers::open;
 use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest, forward};
 use serde_json::{Value, from_value, json};
 use std::sync::{Arc, Mutex};
-use tokio::net::TcpListener;
 
 const TOKEN: &str = "hunter2";
 
@@ -53,9 +52,8 @@ impl Account {
             speed: 300.0,
             ..FakeCloudSettings::new(vendor)
         };
-        let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
-        let address = listener.local_addr().unwrap();
-        let cloud = serve(listener, settings).await.unwrap();
+        let cloud = fixture::cloud(settings).await;
+        let address = cloud.address();
         let proxy = FakeHttpServer::start(move |request: &ReceivedRequest| {
             if request.path.ends_with("/token") {
                 return FakeReaction::json(
@@ -116,18 +114,7 @@ impl Account {
     }
 
     async fn call(&self, verb: Verb, resource: &Arc<Resource>) -> CallResult {
-        let call = Call {
-            adapter: AdapterId::Provider(Arc::from("p")),
-            verb,
-            target: resource.id.clone(),
-            kind: resource.spec.kind(),
-            resource: Some(Arc::clone(resource)),
-            key: IdempotencyKey(7),
-            addresses: Vec::new(),
-            peers: PeerTable::default(),
-            serial: None,
-        };
-        self.adapter.call(&call).await
+        self.adapter.call(&fixture::call(verb, resource)).await
     }
 
     async fn create_machine(&self, machine_type: &str) {

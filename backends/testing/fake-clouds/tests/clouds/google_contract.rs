@@ -1,13 +1,12 @@
 //! Checks the whole life of a machine against Google's discovery document. A proxy in front of the fake cloud
 //! records requests and responses.
 
-use crate::fixture::call_each;
+use crate::fixture::{self, SSH_KEY, call, call_each};
 use quorate_adapter_contract::{ProviderAdapter, ProviderInstance, Secret};
-use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudSettings, serve};
+use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudSettings};
 use quorate_manifest::manifest::Role;
 use quorate_manifest::time::Span;
-use quorate_model::call::{AdapterId, Call, ErrorClass, IdempotencyKey, Verb};
-use quorate_model::mesh::PeerTable;
+use quorate_model::call::{ErrorClass, Verb};
 use quorate_model::resource::{
     CreationOptions, OpenPort, Resource, ResourceId, ResourceSpec, RolePorts,
 };
@@ -18,18 +17,14 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
-use tokio::net::TcpListener;
 use tokio::task::block_in_place;
-
-const KEY_LINE: &str =
-    "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ0s5MlqbdUTBRkqPdQq0xrRGTzZ6nqd4Pn7pMcsf4Xu me@home";
 
 fn instance(provider: Value) -> ProviderInstance {
     let provider = serde_json::from_value(provider).unwrap();
     let secret = json!({"type": "access_token", "token": "t", "project_id": "lab"});
     let secret = Secret::new(secret.to_string());
     ProviderInstance {
-        ssh_keys: vec![KEY_LINE.to_owned()],
+        ssh_keys: vec![SSH_KEY.to_owned()],
         ..ProviderInstance::new("shop", 1, provider, Some(secret))
     }
 }
@@ -98,14 +93,13 @@ type Exchanges = Vec<(ReceivedRequest, u16, Value)>;
 
 /// Starts a simulated cloud behind a proxy that records all exchanges.
 async fn recorded_cloud(in_company: bool) -> (FakeCloud, FakeHttpServer, Arc<Mutex<Exchanges>>) {
-    let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
     let settings = FakeCloudSettings {
         speed: 300.0,
         existing_network: in_company,
         landing_zone: in_company,
         ..FakeCloudSettings::new(CloudVendor::Google)
     };
-    let cloud = serve(listener, settings).await.unwrap();
+    let cloud = fixture::cloud(settings).await;
     let (to, log) = (cloud.address(), Arc::new(Mutex::new(Exchanges::new())));
     let heard = Arc::clone(&log);
     let proxy = FakeHttpServer::start(move |request| {
@@ -129,20 +123,9 @@ async fn all_exchanges(in_company: bool) -> Exchanges {
     }
     let adapter = GoogleAdapter::new(instance(provider.clone()), Some(proxy.url())).unwrap();
     let ask = async |verb: Verb, resource: &Arc<Resource>| {
-        let call = Call {
-            adapter: AdapterId::Provider(Arc::from("gcp")),
-            verb,
-            target: resource.id.clone(),
-            kind: resource.spec.kind(),
-            resource: Some(Arc::clone(resource)),
-            key: IdempotencyKey(7),
-            addresses: Vec::new(),
-            peers: PeerTable::default(),
-            serial: None,
-        };
         // The firewalls of single roles come first; then the call is repeated.
         for _ in 0..5 {
-            match adapter.call(&call).await {
+            match adapter.call(&call(verb, resource)).await {
                 Err(error) if error.class == ErrorClass::Busy => cloud.skip(Span::from_secs(600)),
                 response => {
                     return response.unwrap_or_else(|e| panic!("{verb} {}: {e}", resource.id));
