@@ -1,10 +1,9 @@
-//! The contract of all provider adapters, for machines and for DNS records: the trait that they implement, the
-//! labels that mark what they own, and the conformance suite that they pass.
+//! The contract of all provider adapters, for machines and for DNS records: the trait that they implement, and the
+//! labels that mark what they own. `quorate_testing::conformance` has the suite that they pass.
 //!
 //! An adapter sends a request and returns the response. It never retries or polls: the engine waits, and
 //! the engine decides what an error means.
 
-pub mod conformance;
 pub mod labels;
 mod secret;
 mod ssh_address;

@@ -2,11 +2,11 @@
 
 use super::{TAKEN_FIX, advises, call, creates, record, sample, site};
 use quorate_adapter_contract::ProviderAdapter as _;
-use quorate_adapter_contract::conformance::conform;
 use quorate_dns::builtin::{Builtin, health_checks};
 use quorate_model::call::{ErrorClass, Reply, Verb};
 use quorate_name_server::check::{CheckProtocol, HealthCheck};
 use quorate_name_server::config;
+use quorate_testing::conformance::conform;
 use std::collections::BTreeMap;
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;

@@ -16,12 +16,12 @@ mod rfc2136;
 mod unusable_names;
 mod vendor;
 
-use quorate_adapter_contract::conformance::ConformanceSample;
 use quorate_adapter_contract::{Owner, ProviderAdapter, ProviderInstance, Secret};
 use quorate_manifest::manifest::DnsCheck;
 use quorate_model::call::{AdapterId, Call, ErrorClass, IdempotencyKey, Verb};
 use quorate_model::mesh::PeerTable;
 use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
+use quorate_testing::conformance::ConformanceSample;
 use serde_json::json;
 use std::net::Ipv4Addr;
 use std::sync::Arc;

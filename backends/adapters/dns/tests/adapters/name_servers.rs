@@ -2,12 +2,12 @@
 
 use super::{call, record, sample, site};
 use quorate_adapter_contract::ProviderAdapter as _;
-use quorate_adapter_contract::conformance::conform;
 use quorate_dns::builtin::Builtin;
 use quorate_model::call::{ErrorClass, ProviderResource, Reply, Verb};
 use quorate_model::resource::Resource;
 use quorate_name_server::config::{self, DnsConfig};
 use quorate_name_server::zone::DnsZones;
+use quorate_testing::conformance::conform;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::fs;

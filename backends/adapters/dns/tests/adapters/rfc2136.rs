@@ -3,9 +3,9 @@
 use super::daemon::{Daemon, KEY, UNKNOWN, WRONG, bind, knot};
 use super::{TAKEN_FIX, advises, call, creates, record, sample, site};
 use quorate_adapter_contract::ProviderAdapter as _;
-use quorate_adapter_contract::conformance::conform;
 use quorate_dns::rfc2136::Rfc2136;
 use quorate_model::call::{ErrorClass, Reply, Verb};
+use quorate_testing::conformance::conform;
 use std::process::Command;
 
 fn provider(server: &Daemon, uid: u64, key: Option<&str>) -> Rfc2136 {

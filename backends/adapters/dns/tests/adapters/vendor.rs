@@ -2,10 +2,10 @@
 //! conformance suite in front of it.
 
 use super::{call, owner, record, sample, site};
-use quorate_adapter_contract::conformance::conform;
 use quorate_adapter_contract::{PreflightProblem, ProviderAdapter as _, ProviderInstance};
 use quorate_dns::hosted::{ClusterZones, HostedAdapter, HostedZoneApi};
 use quorate_model::call::{ErrorClass, Reply, Verb};
+use quorate_testing::conformance::conform;
 use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
 use serde_json::Value;
 use std::sync::{Arc, Mutex};

@@ -10,12 +10,12 @@ mod real;
 mod virtual_machines;
 
 use super::{HypervisorSession, LibvirtAdapter, LibvirtUri};
-use quorate_adapter_contract::conformance::{ConformanceSample, SwitchOff};
 use quorate_adapter_contract::{Owner, ProviderAdapter as _, ProviderInstance, labels};
 use quorate_manifest::manifest;
 use quorate_model::call::{AdapterId, Call, CallResult, ErrorClass, IdempotencyKey, Verb};
 use quorate_model::mesh::PeerTable;
 use quorate_model::resource::{Kind, OpenPort, Resource, ResourceId, ResourceSpec};
+use quorate_testing::conformance::{ConformanceSample, SwitchOff};
 use serde_json::json;
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,10 +1,10 @@
 //! How a person switches a machine off, by the requests of each vendor.
 
 use crate::fixture::TOKEN;
-use quorate_adapter_contract::conformance::SwitchOff;
 use quorate_adapter_contract::labels;
 use quorate_fake_clouds::{CloudVendor, FakeCloud};
 use quorate_model::call::ProviderResource;
+use quorate_testing::conformance::SwitchOff;
 use reqwest::{Client, RequestBuilder, StatusCode};
 use serde_json::json;
 use std::net::SocketAddr;

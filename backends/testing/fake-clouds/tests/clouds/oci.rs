@@ -1,7 +1,6 @@
 //! OCI's fake cloud, with the adapters for machines, DNS records and prices.
 
 use crate::fixture::{self, TOKEN, VendorFixture, call};
-use quorate_adapter_contract::conformance::{ConformanceSample, conform};
 use quorate_adapter_contract::{ProviderAdapter, Secret};
 use quorate_dns::hosted::{ClusterZones, HostedAdapter, OciDns};
 use quorate_fake_clouds::{CloudVendor, FakeCloud, VendorFaultId};
@@ -10,6 +9,7 @@ use quorate_model::call::{ErrorClass, ProviderResource, Reply, Verb};
 use quorate_model::resource::{FirewallRules, Resource, ResourceId, ResourceSpec};
 use quorate_providers::oci::{OciAdapter, OciApi};
 use quorate_providers::prices::{MachineItem, PriceQuestion, list_prices};
+use quorate_testing::conformance::{ConformanceSample, conform};
 use quorate_vendor_http::http::{ApiTimeouts, Authorize};
 use quorate_vendor_http::oci::{OciAccount, OciService, OciSigner};
 use reqwest::{Method, RequestBuilder};

@@ -2,13 +2,13 @@
 
 use crate::fixture::{self, VendorFixture, call};
 use quorate_adapter_contract::ProviderAdapter;
-use quorate_adapter_contract::conformance::conform;
 use quorate_fake_clouds::{CloudVendor, VendorFault};
 use quorate_manifest::time::Span;
 use quorate_model::call::{ErrorClass, Reply, Verb};
 use quorate_model::resource::Kind;
 use quorate_providers::credentials;
 use quorate_providers::openstack::{OpenStackAdapter, OpenStackApi};
+use quorate_testing::conformance::conform;
 use quorate_vendor_http::UserEnvironment;
 use serde_json::json;
 use std::marker::PhantomData;

@@ -4,13 +4,13 @@
 //! The adapter around it does what real adapters do: it reads before a creation if the API would
 //! create a duplicate, and accepts the result of an earlier attempt if the name is taken.
 
-use quorate_adapter_contract::conformance::{ConformanceSample, conform};
 use quorate_adapter_contract::{BoxFuture, Owner, PreflightReport, ProviderAdapter};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{AdapterId, ApiError, Call, CallId, CallResult, ErrorClass, Reply, Verb};
 use quorate_model::random::Seed;
 use quorate_model::resource::{OpenPort, Resource, ResourceId, ResourceSpec};
+use quorate_testing::conformance::{ConformanceSample, conform};
 use quorate_world::cloud::{
     CloudEffect, CloudEnv, CloudEvent, CloudNote, Idempotency, SimAccount, SimCloud, profile,
 };

@@ -6,8 +6,8 @@ use crate::libvirt::containers::{ContainerHost, ContainerInterface, ContainerOrd
 use crate::libvirt::session::HypervisorSession;
 use crate::libvirt::uri::LibvirtUri;
 use quorate_adapter_contract::ProviderAdapter as _;
-use quorate_adapter_contract::conformance::conform;
 use quorate_model::call::{MachineState, Reply, Verb};
+use quorate_testing::conformance::conform;
 use std::fs;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};

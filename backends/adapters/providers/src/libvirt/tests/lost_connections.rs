@@ -4,9 +4,9 @@
 use super::daemon::{ConnectionCut, FakeLibvirtDaemon};
 use super::{LibvirtAdapter, ask, firewall, instance, list_of, machine, network, sample};
 use quorate_adapter_contract::ProviderAdapter as _;
-use quorate_adapter_contract::conformance::conform;
 use quorate_model::call::{ErrorClass, MachineState, ProviderResource, Reply, Verb};
 use quorate_model::resource::Resource;
+use quorate_testing::conformance::conform;
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -2,9 +2,9 @@
 
 use super::{LibvirtAdapter, ask, instance, machine, network, sample};
 use quorate_adapter_contract::ProviderAdapter as _;
-use quorate_adapter_contract::conformance::conform;
 use quorate_model::call::{ErrorClass, Reply, Verb};
 use quorate_model::resource::Resource;
+use quorate_testing::conformance::conform;
 use std::fs;
 use std::net::{Ipv4Addr, UdpSocket};
 use std::path::Path;

@@ -1,7 +1,7 @@
 //! The rules for what a provider must not do: change what belongs to others, or obey a wrong call.
 
 use super::{ConformanceRun, class};
-use crate::ProviderAdapter;
+use quorate_adapter_contract::ProviderAdapter;
 use quorate_model::call::{ErrorClass, Reply, Verb};
 
 impl ConformanceRun<'_> {

@@ -1,8 +1,10 @@
 //! The suite against a provider in memory: a correct one passes, and the suite finds each flaw.
 
 use super::{ConformanceSample, SwitchOff, conform};
-use crate::{BoxFuture, Owner, PreflightProblem, PreflightReport, ProviderAdapter};
 use ipnet::Ipv4Net;
+use quorate_adapter_contract::{
+    BoxFuture, Owner, PreflightProblem, PreflightReport, ProviderAdapter,
+};
 use quorate_model::call::{
     AdapterId, ApiError, Call, CallResult, ErrorClass, MachineState, ProviderResource, Reply, Verb,
 };

@@ -1,7 +1,7 @@
 //! The rules for an account without resources of ours, before the first one and after the last.
 
 use super::{ConformanceRun, class};
-use crate::ProviderAdapter;
+use quorate_adapter_contract::ProviderAdapter;
 use quorate_model::call::{ErrorClass, Reply, Verb};
 use quorate_model::resource::Resource;
 use std::sync::Arc;

@@ -11,7 +11,7 @@ mod refusals;
 #[cfg(test)]
 mod tests;
 
-use crate::{BoxFuture, Owner, ProviderAdapter};
+use quorate_adapter_contract::{BoxFuture, Owner, ProviderAdapter};
 use quorate_model::call::{
     AdapterId, Call, CallResult, ErrorClass, IdempotencyKey, MachineState, ProviderResource, Reply,
     Verb,

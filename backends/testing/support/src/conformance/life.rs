@@ -4,7 +4,7 @@
 //! Each phase leaves the provider as the next one expects it, even if a rule was broken.
 
 use super::{ConformanceRun, class};
-use crate::ProviderAdapter;
+use quorate_adapter_contract::ProviderAdapter;
 use quorate_model::call::{CallResult, ErrorClass, ProviderResource, Reply, Verb};
 use quorate_model::drift::RULES;
 use quorate_model::resource::{FirewallRules, Kind, Resource};

@@ -1,7 +1,7 @@
 //! The rules for starts and restarts: the machine runs afterwards, and is the same one.
 
 use super::{ConformanceRun, class};
-use crate::ProviderAdapter;
+use quorate_adapter_contract::ProviderAdapter;
 use quorate_model::call::{
     Call, CallResult, ErrorClass, MachineState, ProviderResource, Reply, Verb,
 };
