@@ -26,7 +26,7 @@ pub(crate) use input::SchedulerInput;
 pub(crate) use loss_trial::LossTrial;
 use loss_trial::lose_nodes;
 pub(crate) use luck::{Luck, OtherPlaces};
-pub use packing::{PackingResult, SEARCH_STEPS, SearchResult, can_pack};
+pub use packing::{PackingResult, SEARCH_STEPS, SearchResult};
 pub(crate) use room::FreeRoom;
 pub use taint_order::TaintOrder;
 pub use volumes::{PlacedVolume, VolumeRebuild, VolumeReplicas, VolumeState};

@@ -6,7 +6,6 @@
 
 use super::input::SchedulerInput;
 use super::{FreeRoom, PodPlacement};
-use crate::design::{Design, LostParts};
 use quorate_manifest::manifest::Spread;
 use quorate_placement::{NodeId, TemplateId};
 use schemars::JsonSchema;
@@ -45,15 +44,6 @@ pub enum SearchResult {
     Unknown,
 }
 
-/// Whether all pods fit on the remaining nodes if each may be anywhere. `steps` limits the search,
-/// see [`SEARCH_STEPS`].
-#[must_use]
-pub fn can_pack(design: &Design, lost: &LostParts, steps: u64) -> SearchResult {
-    let site = SchedulerInput::of(design);
-    let empty = PodPlacement::empty(site, lost);
-    search(empty.room(), steps)
-}
-
 impl PodPlacement {
     /// Whether all pods fit, now or if some were moved.
     #[must_use]
@@ -81,7 +71,7 @@ const RESOURCES: usize = 6;
 /// An amount of each resource that some pod takes.
 type Amounts = [u64; RESOURCES];
 
-fn search(room: FreeRoom<'_>, steps: u64) -> SearchResult {
+pub(super) fn search(room: FreeRoom<'_>, steps: u64) -> SearchResult {
     let templates = (0..room.input.requests.len()).map(TemplateId);
     let requests = templates.flat_map(|template| room.cluster.requests(template));
     let resources: BTreeSet<&str> = requests.map(|(resource, _)| resource).collect();

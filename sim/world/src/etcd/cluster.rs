@@ -202,8 +202,8 @@ impl SimEtcd {
     }
 
     /// The number of log entries in memory.
-    #[must_use]
-    pub fn entries_held(&self) -> usize {
+    #[cfg(test)]
+    pub(crate) fn entries_held(&self) -> usize {
         self.entries.held()
     }
 

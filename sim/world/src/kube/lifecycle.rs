@@ -81,8 +81,8 @@ impl SimKube {
     }
 
     /// The state of a zone by index, as last checked by the controller.
-    #[must_use]
-    pub fn zone_state(&self, zone: u16) -> ZoneState {
+    #[cfg(test)]
+    pub(crate) fn zone_state(&self, zone: u16) -> ZoneState {
         self.zones[usize::from(zone)].state
     }
 

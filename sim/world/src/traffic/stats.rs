@@ -274,8 +274,8 @@ impl RequestStats {
 
     /// The time from `fault` to the end of the last failed request that ended after `fault` and
     /// began before `until`, for one operating system or for all. `None`: no request failed.
-    #[must_use]
-    pub fn last_failure_after(
+    #[cfg(test)]
+    pub(crate) fn last_failure_after(
         &self,
         fault: Time,
         until: Time,

@@ -5,6 +5,14 @@ use super::*;
 use proptest::prelude::*;
 use quorate_model::random::Seed;
 
+/// Whether all pods fit on the remaining nodes if each may be anywhere. `steps` limits the search,
+/// see [`SEARCH_STEPS`].
+fn can_pack(design: &Design, lost: &LostParts, steps: u64) -> SearchResult {
+    let site = SchedulerInput::of(design);
+    let empty = PodPlacement::empty(site, lost);
+    packing::search(empty.room(), steps)
+}
+
 /// Tries every pod on every node.
 fn by_trying(site: &SchedulerInput, room: FreeRoom<'_>) -> bool {
     let asks = site.requests.iter().enumerate();

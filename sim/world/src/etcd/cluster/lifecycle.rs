@@ -33,7 +33,8 @@ impl SimEtcd {
     /// Starts a member with its old id and an empty disk. An operator must never do that to a
     /// voter; it shows that [`SafetyObserver`](crate::etcd::safety::SafetyObserver) finds the
     /// damage.
-    pub fn start_without_data<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
+    #[cfg(test)]
+    pub(crate) fn start_without_data<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         let process = &mut self.processes[member.index()];
         if process.power == MemberRunState::Off {
             process.durable = DurableState::EMPTY;

@@ -113,8 +113,8 @@ impl EntryTree {
     }
 
     /// The number of entries in memory.
-    #[must_use]
-    pub fn held(&self) -> usize {
+    #[cfg(test)]
+    pub(crate) fn held(&self) -> usize {
         self.nodes.len()
     }
 
