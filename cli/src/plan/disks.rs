@@ -58,7 +58,7 @@ fn lacks_disks(pool: &NodePool, machine: &ProviderResource) -> Option<bool> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_model::fixtures::with_data;
+    use quorate_fixtures::with_data;
     use serde_json::json;
 
     /// The pool `w` declares one disk of 200 GiB.

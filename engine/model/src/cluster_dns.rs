@@ -21,7 +21,7 @@ pub fn is_on_each_node(manifest: &Manifest) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fixtures::manifest;
+    use quorate_fixtures::manifest;
     use std::sync::Arc;
 
     #[test]

@@ -10,7 +10,6 @@ pub mod domains;
 pub mod drift;
 pub mod etcd_version;
 pub mod fixed_settings;
-pub mod fixtures;
 pub mod graph;
 pub mod host_settings;
 pub mod jump_nodes;

@@ -63,12 +63,13 @@ fn ingress_share(
     let targets_at = |it: &str| targets.get(it).copied().unwrap_or(0);
     let own = targets_at(provider);
     let kept = |targets: u64| targets * ALL_CALLERS / (ALL_CALLERS - targets).max(1);
-    let parts = entries
-        .iter()
-        .map(|(entry, share)| match *entry == provider {
-            true if own > 0 => *share,
-            _ => share.saturating_sub(kept(targets_at(entry))) * own / ALL_CALLERS,
-        });
+    let parts = entries.iter().map(|(entry, share)| {
+        if *entry == provider && own > 0 {
+            *share
+        } else {
+            share.saturating_sub(kept(targets_at(entry))) * own / ALL_CALLERS
+        }
+    });
     parts.sum()
 }
 
@@ -187,8 +188,8 @@ pub fn has_hints(topology: &Topology) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fixtures::manifest;
     use crate::topology::TopologyInputs;
+    use quorate_fixtures::manifest;
     use serde_json::{from_value, json};
     use std::sync::Arc;
 

@@ -113,10 +113,10 @@ pub fn monitor_to_move<D: PartialEq>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fixtures::manifest;
     use crate::graph::Desired;
     use crate::resource::ResourceId;
     use crate::topology::{Topology, TopologyInputs};
+    use quorate_fixtures::manifest;
     use serde_json::{Value, json};
     use std::sync::Arc;
 

@@ -196,10 +196,10 @@ fn merged(ports: impl IntoIterator<Item = OpenPort>) -> Vec<OpenPort> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fixtures::manifest;
     use crate::graph::Desired;
     use crate::resource::ResourceId;
     use crate::topology::TopologyInputs;
+    use quorate_fixtures::manifest;
     use serde_json::{Value, from_value, json};
     use std::sync::Arc;
 

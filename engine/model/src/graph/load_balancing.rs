@@ -139,7 +139,7 @@ mod tests {
 
     /// Returns the ingress and API listeners of the load balancer at provider `a`, and that provider's firewall.
     fn listeners_and_firewall(fields: &Value) -> (Vec<ForwardedPort>, String) {
-        let manifest = crate::fixtures::manifest(&[
+        let manifest = quorate_fixtures::manifest(&[
             ("a", "a", 1, &["control-plane", "worker", "load-balancer"]),
             ("b", "b", 2, &["control-plane", "worker", "load-balancer"]),
         ]);

@@ -1,7 +1,7 @@
 use super::*;
-use crate::fixtures::manifest;
 use crate::resource::ResourceSpec;
 use crate::topology::TopologyInputs;
+use quorate_fixtures::manifest;
 use quorate_manifest::manifest::Manifest;
 use serde_json::json;
 

@@ -1,7 +1,7 @@
 //! Numbers and mesh addresses that nodes keep.
 
 use super::*;
-use crate::fixtures::manifest;
+use quorate_fixtures::manifest;
 
 fn ids(topology: &Topology) -> Vec<&str> {
     topology.nodes.iter().map(|node| node.id.as_str()).collect()

@@ -18,9 +18,9 @@ mod years;
 use super::*;
 use crate::exec::{QuorumRules, RunLimits};
 use crate::quorum::Policy;
+use quorate_fixtures::manifest;
 use quorate_model::call::{Call, ErrorClass, Reply};
 use quorate_model::etcd_version::EtcdVersion;
-use quorate_model::fixtures::manifest;
 use quorate_model::random::Seed;
 
 fn task(manifest: Arc<Manifest>, mode: Mode) -> Task {

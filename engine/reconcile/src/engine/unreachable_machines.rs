@@ -178,7 +178,7 @@ impl UnreachableMachines {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_model::fixtures::manifest;
+    use quorate_fixtures::manifest;
     use quorate_model::graph::Desired;
     use quorate_model::topology::{Topology, TopologyInputs};
     use std::sync::Arc;

@@ -99,7 +99,7 @@ mod tests {
         let messages = Messages(|text| PRINTED.lock().unwrap().push_str(text));
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), "kind: [").unwrap();
-        let mut manifest = quorate_model::fixtures::manifest(&[("cp", "a", 1, &["control-plane"])]);
+        let mut manifest = quorate_fixtures::manifest(&[("cp", "a", 1, &["control-plane"])]);
         let kubernetes = Arc::make_mut(&mut manifest)
             .spec
             .kubernetes

@@ -163,8 +163,8 @@ impl MachineSites {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_fixtures::manifest;
     use quorate_model::call::{IdempotencyKey, MachineReport, ProviderResource, Reply};
-    use quorate_model::fixtures::manifest;
 
     fn id(pool: &str) -> ResourceId {
         ResourceId::new(format!("shop/{pool}/1"))

@@ -1,12 +1,12 @@
 //! Networks never move: neither those of manifests that were valid when each region had a /24, nor
 //! that of a region that outgrows its own.
 
-use crate::fixtures::manifest;
 use crate::graph::Desired;
 use crate::resource::{ResourceId, ResourceSpec};
 use crate::topology::{Topology, TopologyInputs};
 use ipnet::Ipv4Net;
 use proptest::prelude::*;
+use quorate_fixtures::manifest;
 use quorate_manifest::manifest::{Autoscale, Manifest};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};

@@ -10,6 +10,14 @@ use quorate_model::mesh::{MachineAddresses, MeshKey, MeshPeer, links_fingerprint
 use quorate_model::observation::Observation;
 use quorate_model::resource::{Kind, ResourceId};
 
+fn resources_at<'a>(
+    observed: &'a mut Observation,
+    provider: &str,
+) -> &'a mut Vec<ProviderResource> {
+    let list = observed.providers.get_mut(provider).unwrap();
+    list.as_mut().unwrap()
+}
+
 /// Applies a successful step to the observation.
 pub(super) fn carry_out(step: &Step, desired: &Desired, observed: &mut Observation) {
     let machine = step.resource.machine();
@@ -20,17 +28,10 @@ pub(super) fn carry_out(step: &Step, desired: &Desired, observed: &mut Observati
             let fingerprint = spec.fingerprint_with(&addresses);
             if step.kind == Kind::Machine {
                 observed.machines.remove(&machine);
-            }
-            let list = observed
-                .providers
-                .get_mut(&**name)
-                .unwrap()
-                .as_mut()
-                .unwrap();
-            list.retain(|other| other.id != step.resource);
-            if step.kind == Kind::Machine {
                 observed.history.prepared.remove(&step.resource);
             }
+            let list = resources_at(observed, name);
+            list.retain(|other| other.id != step.resource);
             let number = list.len() as u8 + 1 + name.len() as u8 * 16;
             list.push(ProviderResource {
                 id: step.resource.clone(),
@@ -47,12 +48,7 @@ pub(super) fn carry_out(step: &Step, desired: &Desired, observed: &mut Observati
         }
         (Verb::Start, AdapterId::Provider(name)) => start(observed, name, &machine, desired),
         (Verb::Delete, AdapterId::Provider(name)) => {
-            let list = observed
-                .providers
-                .get_mut(&**name)
-                .unwrap()
-                .as_mut()
-                .unwrap();
+            let list = resources_at(observed, name);
             list.retain(|other| other.id != step.resource);
             observed.machines.remove(&machine);
             if step.kind == Kind::Machine {
@@ -86,12 +82,7 @@ pub(super) fn carry_out(step: &Step, desired: &Desired, observed: &mut Observati
 
 /// A stopped machine runs again, with all that it should have.
 fn start(observed: &mut Observation, provider: &str, machine: &ResourceId, desired: &Desired) {
-    let list = observed
-        .providers
-        .get_mut(provider)
-        .unwrap()
-        .as_mut()
-        .unwrap();
+    let list = resources_at(observed, provider);
     for listed in list.iter_mut().filter(|listed| listed.id == *machine) {
         listed.state = MachineState::Running;
     }

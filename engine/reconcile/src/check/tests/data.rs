@@ -3,8 +3,8 @@
 use super::*;
 use crate::engine::Preview;
 use crate::plan::WaitCondition;
+use quorate_fixtures::with_data;
 use quorate_model::call::{ApiError, ErrorClass, VolumeReplicaState};
-use quorate_model::fixtures::with_data;
 
 fn with_ceph(change: impl FnOnce(&mut Manifest)) -> Arc<Manifest> {
     let mut manifest = with_data(Some("rook-ceph"), &[("w", 3)]);

@@ -3,8 +3,8 @@
 use super::*;
 use crate::engine::Preview;
 use crate::plan::Step;
+use quorate_fixtures::manifest;
 use quorate_manifest::manifest::{Manifest, NodePool};
-use quorate_model::fixtures::manifest;
 use quorate_model::graph::Desired;
 use quorate_model::topology::{Topology, TopologyInputs};
 use std::sync::Arc;

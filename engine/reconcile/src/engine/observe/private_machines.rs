@@ -39,7 +39,7 @@ pub(super) fn note_missing_routes(peers: &PeerTable, observed: &mut Observation)
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_model::fixtures::manifest;
+    use quorate_fixtures::manifest;
     use quorate_model::graph::Desired;
     use quorate_model::mesh::MeshPeer;
     use quorate_model::resource::ResourceId;

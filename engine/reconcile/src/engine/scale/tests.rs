@@ -4,9 +4,9 @@ mod storage;
 
 use super::shrink::IDLE_BEFORE_REMOVAL;
 use super::*;
+use quorate_fixtures::{manifest, with_data};
 use quorate_model::call::{ApiError, BlockingBudget, BudgetCause, ClusterView, ErrorClass};
 use quorate_model::call::{NodePods, PodGroup, PodsView};
-use quorate_model::fixtures::{manifest, with_data};
 use quorate_model::graph::Desired;
 use quorate_model::scheduling::topology_node;
 use quorate_placement::{NodeSelector, PodTemplate, ResourceList, label};

@@ -4,11 +4,11 @@ use super::{handle, task};
 use crate::engine::preview::journal_behind;
 use crate::engine::{Engine, Mode};
 use crate::seam::{Effect, EngineExit, Event};
+use quorate_fixtures::with_addons;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{
     AdapterId, ApiError, Call, CallResult, ClusterView, ErrorClass, Reply, Verb,
 };
-use quorate_model::fixtures::with_addons;
 use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
 use quorate_model::resource::{Kind, ResourceId};

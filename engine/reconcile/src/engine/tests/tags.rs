@@ -9,7 +9,6 @@ use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, ErrorClass, MachineState, ProviderResource, Verb};
 use quorate_model::drift::RULES;
-use quorate_model::fixtures;
 use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
 use quorate_model::resource::{FirewallRules, Kind, ResourceId};
@@ -34,7 +33,7 @@ fn plan(cluster: &mut TestCluster, manifest: &Arc<Manifest>, mode: Mode) -> Plan
 
 /// The observation of a Kubernetes cluster whose resources all have outdated tags.
 fn observed_cluster() -> (Arc<Manifest>, Observation) {
-    let manifest = fixtures::manifest(&[
+    let manifest = quorate_fixtures::manifest(&[
         ("cp", "a", 1, &["control-plane"]),
         ("w", "a", 1, &["worker"]),
     ]);

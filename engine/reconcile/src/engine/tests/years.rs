@@ -6,13 +6,13 @@ use crate::engine::preview::journal_behind;
 use crate::engine::{Engine, Mode};
 use crate::journal::JournalEntry;
 use crate::seam::{Effect, Event};
+use quorate_fixtures::manifest;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{
     AdapterId, CaReport, CaRotationStage, Call, CertificateAge, CertificateHash, CertificateReport,
     ClusterCa, ClusterView, Reply, Verb,
 };
-use quorate_model::fixtures::manifest;
 use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
 use quorate_model::resource::{CaRotationStep, ResourceId};

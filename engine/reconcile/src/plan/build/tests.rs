@@ -2,10 +2,10 @@
 
 use crate::engine::Preview;
 use crate::plan::{Plan, Step, WaitCondition, critical_path};
+use quorate_fixtures::manifest as small_manifest;
 use quorate_manifest::manifest::{self, Manifest, Role};
 use quorate_manifest::time::Span;
-use quorate_model::call::{ApiError, ErrorClass, ProviderResource};
-use quorate_model::fixtures::manifest as small_manifest;
+use quorate_model::call::{ApiError, ClusterView, ErrorClass, ProviderResource};
 use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
 use quorate_model::resource::{Kind, ResourceSpec};
@@ -40,20 +40,24 @@ fn three_clouds() -> Manifest {
     loaded.manifest.expect("a valid manifest")
 }
 
-fn built(manifest: &Manifest) -> Observation {
+pub(super) fn built(manifest: &Manifest) -> Observation {
     let manifest = Arc::new(manifest.clone());
     let topology = Topology::resolve(&manifest, &TopologyInputs::default()).unwrap();
     Observation::as_desired(&Desired::of(Arc::new(topology)))
 }
 
 /// The plan from an observation to a manifest. The independent check has no problem with it.
-fn planned(manifest: &Manifest, observed: &Observation) -> Plan {
+pub(super) fn planned(manifest: &Manifest, observed: &Observation) -> Plan {
     let preview = Preview::of(&Arc::new(manifest.clone()), observed).unwrap();
     assert_eq!(preview.problems, []);
     preview.plan
 }
 
-fn titles(plan: &Plan) -> Vec<String> {
+pub(super) fn cluster(observed: &mut Observation) -> &mut ClusterView {
+    observed.cluster.as_mut().unwrap().as_mut().unwrap()
+}
+
+pub(super) fn titles(plan: &Plan) -> Vec<String> {
     plan.steps.iter().map(Step::title).collect()
 }
 

@@ -1,15 +1,13 @@
 //! Nodes on the way to new certificate authorities, and the plans that lead them there.
 
-use crate::engine::Preview;
-use crate::plan::{Plan, Step};
+use crate::plan::Plan;
+use crate::plan::build::tests::{self, cluster, planned, titles};
 use crate::quorum::MemberChange;
+use quorate_fixtures::manifest;
 use quorate_manifest::manifest::Manifest;
-use quorate_model::call::{CaReport, CaRotationStage, CertificateAge, ClusterView};
-use quorate_model::fixtures::manifest;
-use quorate_model::graph::Desired;
+use quorate_model::call::{CaReport, CaRotationStage, CertificateAge};
 use quorate_model::observation::Observation;
 use quorate_model::resource::{CaRotationStep, ResourceId};
-use quorate_model::topology::{Topology, TopologyInputs};
 use std::sync::Arc;
 
 use CaRotationStage::{Alone, Known, Trusted, Used};
@@ -39,28 +37,12 @@ fn report(issued_s: u64, stage: CaRotationStage) -> CaReport {
 fn built(reports: &[CaReport; 5]) -> (Arc<Manifest>, Observation) {
     let control_planes = ("cp", "a", 3, &["control-plane"][..]);
     let manifest = manifest(&[control_planes, ("w", "a", 2, &["worker"])]);
-    let topology = Topology::resolve(&manifest, &TopologyInputs::default()).unwrap();
-    let mut observed = Observation::as_desired(&Desired::of(Arc::new(topology)));
+    let mut observed = tests::built(&manifest);
     for (id, report) in NODES.iter().zip(reports) {
         let machine = observed.machines.get_mut(&ResourceId::new(id)).unwrap();
         machine.as_mut().unwrap().authorities = Some(*report);
     }
     (manifest, observed)
-}
-
-fn cluster(observed: &mut Observation) -> &mut ClusterView {
-    observed.cluster.as_mut().unwrap().as_mut().unwrap()
-}
-
-/// The plan, with which the independent check has no problem.
-fn planned(manifest: &Arc<Manifest>, observed: &Observation) -> Plan {
-    let preview = Preview::of(manifest, observed).unwrap();
-    assert_eq!(preview.problems, []);
-    preview.plan
-}
-
-fn titles(plan: &Plan) -> Vec<String> {
-    plan.steps.iter().map(Step::title).collect()
 }
 
 /// The steps towards new authorities, without the moves of etcd's leader.

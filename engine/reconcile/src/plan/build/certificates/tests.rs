@@ -1,16 +1,12 @@
 //! Certificates in several states, and what a plan does about them.
 
-use crate::engine::Preview;
-use crate::plan::{Plan, Step};
+use crate::plan::Plan;
+use crate::plan::build::tests::{self, cluster, planned, titles};
+use quorate_fixtures::manifest;
 use quorate_manifest::manifest::Manifest;
-use quorate_model::call::{
-    ApiError, CertificateAge, CertificateReport, ClusterView, ErrorClass, MemberView,
-};
-use quorate_model::fixtures::manifest;
-use quorate_model::graph::Desired;
+use quorate_model::call::{ApiError, CertificateAge, CertificateReport, ErrorClass, MemberView};
 use quorate_model::observation::Observation;
 use quorate_model::resource::ResourceId;
-use quorate_model::topology::{Topology, TopologyInputs};
 use std::sync::Arc;
 
 use CertificateAge::{Due, Expired, Fresh};
@@ -23,8 +19,7 @@ fn control_plane(number: usize) -> ResourceId {
 fn built(ages: &[CertificateAge]) -> (Arc<Manifest>, Observation) {
     let control_planes = ("cp", "a", ages.len() as u32, &["control-plane"][..]);
     let manifest = manifest(&[control_planes, ("w", "a", 1, &["worker"])]);
-    let topology = Topology::resolve(&manifest, &TopologyInputs::default()).unwrap();
-    let mut observed = Observation::as_desired(&Desired::of(Arc::new(topology)));
+    let mut observed = tests::built(&manifest);
     for (number, age) in (1..).zip(ages) {
         let report = observed.machines.get_mut(&control_plane(number)).unwrap();
         report.as_mut().unwrap().certificates = Some(CertificateReport {
@@ -35,25 +30,10 @@ fn built(ages: &[CertificateAge]) -> (Arc<Manifest>, Observation) {
     (manifest, observed)
 }
 
-fn cluster(observed: &mut Observation) -> &mut ClusterView {
-    observed.cluster.as_mut().unwrap().as_mut().unwrap()
-}
-
 fn member(observed: &mut Observation, number: usize) -> &mut MemberView {
     let machine = control_plane(number);
     let mut members = cluster(observed).members.iter_mut();
     members.find(|member| member.machine == machine).unwrap()
-}
-
-/// The plan, with which the independent check has no problem.
-fn planned(manifest: &Arc<Manifest>, observed: &Observation) -> Plan {
-    let preview = Preview::of(manifest, observed).unwrap();
-    assert_eq!(preview.problems, []);
-    preview.plan
-}
-
-fn titles(plan: &Plan) -> Vec<String> {
-    plan.steps.iter().map(Step::title).collect()
 }
 
 /// The renewals of these control planes, one after the other, without a change of etcd's members.

@@ -1,14 +1,12 @@
 //! Plans for nodes that lack their identity or a serving certificate.
 
 use super::*;
-use crate::engine::Preview;
-use crate::plan::{Plan, Step};
+use crate::plan::Step;
+use crate::plan::build::tests::{self, cluster, planned};
+use quorate_fixtures::manifest;
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::NodeView;
-use quorate_model::fixtures::manifest;
-use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
-use quorate_model::topology::{Topology, TopologyInputs};
 
 fn built(change: impl FnOnce(&mut Manifest)) -> (Arc<Manifest>, Observation) {
     let mut manifest = manifest(&[
@@ -16,21 +14,13 @@ fn built(change: impl FnOnce(&mut Manifest)) -> (Arc<Manifest>, Observation) {
         ("w", "a", 11, &["worker"]),
     ]);
     change(Arc::make_mut(&mut manifest));
-    let topology = Topology::resolve(&manifest, &TopologyInputs::default()).unwrap();
-    let observed = Observation::as_desired(&Desired::of(Arc::new(topology)));
+    let observed = tests::built(&manifest);
     (manifest, observed)
 }
 
 fn worker(observed: &mut Observation) -> &mut NodeView {
-    let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-    let mut nodes = cluster.nodes.iter_mut();
+    let mut nodes = cluster(observed).nodes.iter_mut();
     nodes.find(|it| it.machine.as_str() == "shop/w/1").unwrap()
-}
-
-fn planned(manifest: &Arc<Manifest>, observed: &Observation) -> Plan {
-    let preview = Preview::of(manifest, observed).unwrap();
-    assert_eq!(preview.problems, []);
-    preview.plan
 }
 
 #[test]

@@ -1,17 +1,15 @@
 //! Machines that wait for maintenance, and what a plan does about them.
 
-use crate::engine::Preview;
-use crate::plan::{Plan, Step};
+use crate::plan::Plan;
+use crate::plan::build::tests::{self, cluster, titles};
 use crate::quorum::MemberChange;
+use quorate_fixtures::manifest;
 use quorate_manifest::manifest::{
     Maintenance, MaintenanceWindow, Manifest, SystemUpdates, Weekday,
 };
 use quorate_model::call::{ClusterView, MaintenanceReport, VolumeSystem};
-use quorate_model::fixtures::manifest;
-use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
 use quorate_model::resource::ResourceId;
-use quorate_model::topology::{Topology, TopologyInputs};
 use std::sync::Arc;
 
 /// A machine that asks for a reboot, in the window.
@@ -39,8 +37,7 @@ fn built(reports: &[(&str, MaintenanceReport)]) -> (Arc<Manifest>, Observation) 
         updates: SystemUpdates::Security,
     });
     let manifest = Arc::new(manifest);
-    let topology = Topology::resolve(&manifest, &TopologyInputs::default()).unwrap();
-    let mut observed = Observation::as_desired(&Desired::of(Arc::new(topology)));
+    let mut observed = tests::built(&manifest);
     for (machine, report) in reports {
         let machine = observed.machines.get_mut(&ResourceId::new(machine));
         machine.unwrap().as_mut().unwrap().maintenance = Some(*report);
@@ -48,20 +45,11 @@ fn built(reports: &[(&str, MaintenanceReport)]) -> (Arc<Manifest>, Observation) 
     (manifest, observed)
 }
 
-fn cluster(observed: &mut Observation) -> &mut ClusterView {
-    observed.cluster.as_mut().unwrap().as_mut().unwrap()
-}
-
 /// The plan, with which the independent check has no problem.
-fn planned(manifest: &Arc<Manifest>, observed: &Observation) -> Plan {
-    let preview = Preview::of(manifest, observed).unwrap();
-    assert_eq!(preview.problems, []);
-    assert_eq!(preview.plan.held, [], "maintenance holds nothing up");
-    preview.plan
-}
-
-fn titles(plan: &Plan) -> Vec<String> {
-    plan.steps.iter().map(Step::title).collect()
+fn planned(manifest: &Manifest, observed: &Observation) -> Plan {
+    let plan = tests::planned(manifest, observed);
+    assert_eq!(plan.held, [], "maintenance holds nothing up");
+    plan
 }
 
 fn later(plan: &Plan) -> Vec<(&str, &str)> {

@@ -5,9 +5,9 @@ use super::*;
 use crate::check::check;
 use crate::plan::Reversibility;
 use crate::quorum::Policy;
+use quorate_fixtures::with_addons;
 use quorate_model::call::{ChartPreview, ReleaseView, UnenforcedPolicies, Verb};
 use quorate_model::etcd_version::EtcdVersion;
-use quorate_model::fixtures::with_addons;
 use quorate_model::resource::{AddonSpec, ResourceId};
 
 const POLICY: &str = "create shop/addon.network-policy";

@@ -3,8 +3,8 @@
 use super::data::{break_machine, upgraded};
 use super::databases::with_database;
 use super::*;
+use quorate_fixtures::with_data;
 use quorate_model::call::MachineState;
-use quorate_model::fixtures::with_data;
 
 type Edit = fn(&mut Manifest);
 

@@ -2,7 +2,7 @@
 
 use super::data::{break_machine, view};
 use super::*;
-use quorate_model::fixtures::with_data;
+use quorate_fixtures::with_data;
 use quorate_model::resource::ResourceId;
 
 const RESTART: &str = "update shop/rook-operator";

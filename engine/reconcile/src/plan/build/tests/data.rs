@@ -1,8 +1,8 @@
 //! Machines with copies of data: how they leave, are upgraded and are held.
 
 use super::*;
+use quorate_fixtures::with_data;
 use quorate_model::call::{ClusterView, MachineState, VolumeReplicaState};
-use quorate_model::fixtures::with_data;
 use quorate_model::observation::Revival;
 use quorate_model::resource::ResourceId;
 

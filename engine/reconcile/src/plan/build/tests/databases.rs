@@ -2,8 +2,8 @@
 
 use super::data::{break_machine, held, removed, upgraded, view};
 use super::*;
+use quorate_fixtures::with_data;
 use quorate_model::call::{MachineState, ReplicaState, ReplicaView, RetainedVolumes, Verb};
-use quorate_model::fixtures::with_data;
 use serde_json::json;
 
 /// Three workers, each with a replica. The primary is on the first.

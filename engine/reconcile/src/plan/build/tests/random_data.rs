@@ -3,10 +3,10 @@
 
 use super::data::{break_machine, lose, view};
 use super::*;
+use quorate_fixtures::with_data;
 use quorate_model::call::{
     MachineState, MaintenanceReport, ReplicaState, VolumeReplicaState, VolumeSystem,
 };
-use quorate_model::fixtures::with_data;
 use quorate_model::random::{Seed, SeededRng};
 use quorate_model::resource::ResourceId;
 use serde_json::json;

@@ -4,8 +4,8 @@ use super::*;
 use crate::check::check;
 use crate::plan::PlanOverview;
 use crate::quorum::Policy;
+use quorate_fixtures::with_data;
 use quorate_model::call::{PodGroup, PodsView, Verb};
-use quorate_model::fixtures::with_data;
 use quorate_placement::{PodTemplate, Toleration};
 use serde_json::{Value, json};
 

@@ -2,8 +2,8 @@
 
 use super::data::{held, removed, view};
 use super::*;
+use quorate_fixtures::with_data;
 use quorate_model::call::{MovePhase, MoveProgress, VolumePlacement};
-use quorate_model::fixtures::with_data;
 use quorate_model::resource::ResourceId;
 
 const FIRST: &str = "evacuate shop/w/1/volume-db-0";
