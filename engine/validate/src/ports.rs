@@ -85,10 +85,8 @@ fn protocol(path: &Path, role: &LbRole, found: &mut Vec<Finding>) {
     }
     if let Some(reserved) = &role.reserved_for {
         let is_name = |it: &str| {
-            !it.is_empty()
-                && it
-                    .bytes()
-                    .all(|b| matches!(b, b'a'..=b'z' | b'0'..=b'9' | b'-'))
+            let is_allowed = |b: u8| matches!(b, b'a'..=b'z' | b'0'..=b'9' | b'-');
+            !it.is_empty() && it.bytes().all(is_allowed)
         };
         let parts = reserved.split_once('/');
         let mistake = if parts.is_some_and(|(namespace, name)| is_name(namespace) && is_name(name))
