@@ -59,20 +59,6 @@ pub(super) fn map() -> PageBlock {
                 ],
             )],
         ),
-        place(
-            "provider",
-            "aws",
-            vec![region(
-                "eu-central-1",
-                vec![
-                    zone(
-                        "eu-central-1a",
-                        vec![cp("aws-cp/1"), worker("aws-worker/1")],
-                    ),
-                    zone("eu-central-1b", vec![worker("aws-worker/2")]),
-                ],
-            )],
-        ),
     ];
     chart(
         "domains",
@@ -81,23 +67,14 @@ pub(super) fn map() -> PageBlock {
     )
 }
 
+/// Just enough nodes for a large map, on which even two equal nodes are one box.
 pub(super) fn large_map() -> PageBlock {
-    let providers = ["htz", "gcp", "aws"].map(|provider| {
-        let regions = ["east", "west"].map(|region| {
-            let zones = (1..=2).map(|number| {
-                let name =
-                    |what: &str, at: usize| format!("{provider}-{region}{number}-{what}/{at}");
-                let mut nodes = vec![node(&name("cp", 1), CONTROL)];
-                nodes.extend((1..=6).map(|at| node(&name("worker", at), &["worker"])));
-                nodes.extend((1..=2).map(|at| node(&name("store", at), &["worker", "storage"])));
-                place("zone", &format!("{region}-{number}"), nodes)
-            });
-            place("region", region, zones.collect())
-        });
-        place("provider", provider, regions.to_vec())
-    });
-    let caption = "Failure domains of 108 nodes; equal nodes of a zone are one box";
-    chart("large", caption, ChartDrawing::Map(providers.to_vec()))
+    let mut nodes = vec![node("cp/1", CONTROL)];
+    nodes.extend((1..=28).map(|at| node(&format!("worker/{at}"), &["worker"])));
+    nodes.extend((1..=2).map(|at| node(&format!("store/{at}"), &["worker", "storage"])));
+    let zone = place("zone", "fsn1", nodes);
+    let caption = "Failure domains of 31 nodes; equal nodes of a zone are one box";
+    chart("large", caption, ChartDrawing::Map(vec![zone]))
 }
 
 fn line(name: &str, points: impl Iterator<Item = (f64, f64)>) -> NamedLine {
@@ -112,10 +89,8 @@ pub(super) fn recovery() -> PageBlock {
         })
     };
     let lines = vec![
-        line("provider htz", curve(41.0)),
         line("provider gcp", curve(18.0)),
         line("provider aws", curve(17.0)),
-        line("node htz-cp/1", curve(11.7)),
     ];
     let drawing = ChartDrawing::Lines {
         x: "seconds since the failure".to_owned(),
@@ -148,18 +123,18 @@ pub(super) fn cuts() -> PageBlock {
 }
 
 pub(super) fn growth() -> PageBlock {
-    let grow = |rate: f64| (0..=12).map(move |month| (f64::from(month), 62.0 * rate.powi(month)));
+    let grow = |rate: f64| {
+        (0..=12)
+            .step_by(6)
+            .map(move |month| (f64::from(month), 62.0 * rate.powi(month)))
+    };
     let drawing = ChartDrawing::Lines {
         x: "months from now".to_owned(),
         y: "% of the CPU requested".to_owned(),
         lines: vec![
             line("growth of 2% a month", grow(1.02)),
             line("growth of 4% a month", grow(1.04)),
-            line("what fits", (0..=12).map(|month| (f64::from(month), 100.0))),
-            line(
-                "fits without htz",
-                (0..=12).map(|month| (f64::from(month), 76.0)),
-            ),
+            line("what fits", [(0.0, 100.0), (12.0, 100.0)].into_iter()),
         ],
         log_y: false,
     };
@@ -171,8 +146,6 @@ pub(super) fn latency() -> PageBlock {
     let bars = [
         ("all members", [14.2, 4.1, 5.7]),
         ("without htz", [23.9, 4.1, 13.0]),
-        ("without gcp", [15.8, 4.1, 6.0]),
-        ("without aws", [13.1, 4.1, 5.2]),
     ];
     let drawing = ChartDrawing::Bars {
         unit: "ms, median of an etcd commit".to_owned(),

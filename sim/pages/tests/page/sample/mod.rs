@@ -21,7 +21,7 @@ pub(crate) fn page() -> Page {
     Page {
         kind: "Planning report".to_owned(),
         title: "shop".to_owned(),
-        subtitle: "Nine nodes at three providers; every figure is for this manifest and these data"
+        subtitle: "Six nodes at two providers; every figure is for this manifest and these data"
             .to_owned(),
         version: "0.1.0".to_owned(),
         made_of: made_of
@@ -93,9 +93,7 @@ fn availability() -> PageSection {
         "Writes are possible 99.97% of the time (99.93% to 99.99%): 2.6 hours a year without them. \
          81% of that is the cause shared by gcp and aws.",
         vec![
-            PageBlock::Table(tables::availability()),
             heading("What the downtime is made of"),
-            PageBlock::Table(tables::cuts()),
             charts::cuts(),
             caution(
                 "Of three providers only two publish how long their incidents last. The evidence \
@@ -110,7 +108,7 @@ fn capacity() -> PageSection {
         "capacity",
         "Capacity",
         "All workloads fit without the largest provider; 14% of the CPU stays free.",
-        vec![PageBlock::Table(tables::capacity()), charts::growth()],
+        vec![charts::growth()],
     )
 }
 
@@ -184,7 +182,7 @@ fn assumptions() -> PageSection {
         "28 parameters; 3 are judgements. --data DIR puts yours in their place.",
         vec![
             PageBlock::Table(tables::assumptions()),
-            heading("The same report for a hundred nodes"),
+            heading("The same report for many nodes"),
             charts::large_map(),
         ],
     )

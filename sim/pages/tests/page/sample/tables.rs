@@ -20,11 +20,6 @@ fn figure(value: f64, unit: &str) -> TableCell {
 const FAILURES: &str = "\
 shared group transit-fra|✗no quorum|✗-1|!2 of 6 left|✗11 gone|✗unreadable|5400|9800|21600|an operator
 provider htz|✓kept|0|!4 of 6 left|!2 degraded|!1 replica|41.2|58|93.1|nobody
-provider gcp|✓kept|0|!4 of 6 left|✓all stay|✓2 replicas|18.2|31.5|44.9|nobody
-provider aws|✓kept|0|!4 of 6 left|✓all stay|✓2 replicas|17.4|30|46.3|nobody
-region htz/fsn1|✓kept|0|!4 of 6 left|!2 degraded|!1 replica|40.8|57.1|92.7|nobody
-zone aws/eu-central-1/a|✓kept|0|!5 of 6 left|✓all stay|✓2 replicas|12|19.4|30.2|nobody
-node shop/htz-cp/1|✓kept|0|!5 of 6 left|✓all stay|✓3 replicas|11.7|18.8|29.9|nobody
 node shop/htz-worker/1|✓kept|1|✓whole|✓1 moves|✓2 replicas|38|44|61|nobody
 DNS service cf|✓kept|1|!cached 60 s|✓all stay|whole|0|0|300|the registrar";
 
@@ -103,112 +98,6 @@ pub(super) fn pairs() -> PageTable {
         Warn,
         unknown,
     ));
-    table
-}
-
-pub(super) fn availability() -> PageTable {
-    let mut table = PageTable::new(
-        "availability",
-        "Share of time, exact for the assumptions below, and what they leave open",
-        columns(&[
-            "What",
-            "#Available",
-            "#5th percentile",
-            "#95th percentile",
-            "#Hours a year without",
-            "Objective",
-        ]),
-    );
-    let rows = [
-        (
-            "etcd takes writes",
-            [99.97, 99.93, 99.99, 2.6],
-            "99.9%: met",
-            Good,
-        ),
-        (
-            "the API answers",
-            [99.96, 99.91, 99.99, 3.5],
-            "99.9%: met",
-            Good,
-        ),
-        (
-            "shop/web has a replica",
-            [99.98, 99.95, 99.99, 1.8],
-            "99.99%: missed",
-            Bad,
-        ),
-        (
-            "shop/db is writable",
-            [99.9, 99.7, 99.96, 8.8],
-            "none",
-            Plain,
-        ),
-    ];
-    for (what, [share, low, high, hours], objective, tone) in rows {
-        table.push(vec![
-            TableCell::text(what),
-            figure(share, "%"),
-            figure(low, "%"),
-            figure(high, "%"),
-            figure(hours, ""),
-            TableCell::text(objective).toned(tone),
-        ]);
-    }
-    table
-}
-
-pub(super) fn cuts() -> PageTable {
-    let mut table = PageTable::new(
-        "cuts",
-        "Smallest sets of domains whose loss stops writes",
-        columns(&["Domains", "#Share of the downtime", "#Hours a year"]),
-    );
-    let rows = [
-        ("transit-fra", 81.0, 2.1),
-        ("htz, gcp", 8.4, 0.22),
-        ("htz, aws", 6.1, 0.16),
-        ("gcp, aws (apart from transit-fra)", 3.9, 0.1),
-        ("htz, one node of gcp, one node of aws", 0.6, 0.02),
-    ];
-    for (domains, share, hours) in rows {
-        table.push(vec![
-            TableCell::text(domains),
-            figure(share, "%"),
-            figure(hours, ""),
-        ]);
-    }
-    table
-}
-
-pub(super) fn capacity() -> PageTable {
-    let mut table = PageTable::new(
-        "capacity",
-        "Room now and without the largest domain of each kind",
-        columns(&[
-            "Without",
-            "#CPU free",
-            "#Memory free",
-            "#Largest pod that fits",
-            "Fits",
-        ]),
-    );
-    let rows = [
-        ("nothing", 38.0, 45.0, 3.5, "everything", Good),
-        ("one node", 31.0, 39.0, 3.5, "everything", Good),
-        ("one zone", 27.0, 33.0, 1.9, "everything", Good),
-        ("one provider", 14.0, 18.0, 0.8, "all but shop/batch", Warn),
-        ("transit-fra", -22.0, -9.0, 0.0, "11 workloads do not", Bad),
-    ];
-    for (without, cpu, memory, pod, fits, tone) in rows {
-        table.push(vec![
-            TableCell::text(without),
-            figure(cpu, "%"),
-            figure(memory, "%"),
-            figure(pod, " CPU"),
-            TableCell::text(fits).toned(tone),
-        ]);
-    }
     table
 }
 
