@@ -14,15 +14,13 @@ mod stable;
 #[cfg(test)]
 mod data_tests;
 #[cfg(test)]
-pub(crate) mod fixture;
-#[cfg(test)]
 mod group_tests;
 #[cfg(test)]
 mod openshift_tests;
 #[cfg(test)]
 mod production_tests;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 pub(crate) use dependencies::Graph;
 pub(crate) use outage::Need;

@@ -57,7 +57,7 @@ fn assessed_with(all: &[Value], change: impl FnOnce(&mut LossOptions)) -> Assess
         ..LossOptions::default()
     };
     change(&mut options);
-    crate::needs::fixture::assess_checked(&read(all), &options)
+    crate::needs::tests::fixture::assess_checked(&read(all), &options)
 }
 
 fn assessed(all: &[Value]) -> Assessment {

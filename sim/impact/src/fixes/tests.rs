@@ -1,5 +1,5 @@
 use super::{Fix, fixes};
-use crate::needs::fixture::*;
+use crate::needs::tests::fixture::*;
 use crate::{LossKind, LossOptions, assess, overlay};
 use quorate_placement::label;
 use serde_json::{Value, json};

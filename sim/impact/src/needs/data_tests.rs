@@ -1,6 +1,6 @@
 //! Workloads whose data ends with their pods.
 
-use super::fixture::*;
+use super::tests::fixture::*;
 use crate::{CauseKind, LossOptions, LossVerdict, fixes};
 
 fn in_cloud() -> Dump {

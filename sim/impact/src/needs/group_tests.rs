@@ -1,6 +1,6 @@
 //! Several controllers that are one application, and several that only look so.
 
-use super::fixture::*;
+use super::tests::fixture::*;
 use crate::{LossOptions, LossVerdict};
 use quorate_kubernetes::software::Requirements;
 use quorate_placement::label;

@@ -1,6 +1,6 @@
 //! OpenShift's guard pods, catalog pods and ReplicationControllers, and names that change.
 
-use super::fixture::*;
+use super::tests::fixture::*;
 use crate::LossVerdict;
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! Clusters as they are run on EKS, GKE and AKS. Each test begins with the faults that were planted.
 
-use super::fixture::*;
+use super::tests::fixture::*;
 use serde_json::json;
 
 fn daemon(path: &str) -> App {

@@ -1,4 +1,6 @@
-use super::fixture::*;
+pub(crate) mod fixture;
+
+use self::fixture::*;
 use crate::{Answer, Assessment, Check, LossOptions, LossVerdict};
 use quorate_kubernetes::software::Requirements;
 use serde_json::json;

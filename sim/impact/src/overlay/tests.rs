@@ -1,5 +1,5 @@
 use super::overlay;
-use crate::needs::fixture::*;
+use crate::needs::tests::fixture::*;
 use crate::{Assessment, LossOptions, LossVerdict, assess};
 use quorate_kubernetes::Objects;
 use serde_json::{Value, json};

@@ -1,6 +1,6 @@
 //! The loss of many pods, whose replacements wait for the API rate limits of the control plane.
 
-use crate::needs::fixture::{App, Dump, deployment, hit, mount, stateful};
+use crate::needs::tests::fixture::{App, Dump, deployment, hit, mount, stateful};
 use crate::{Assessment, LossOptions, LossVerdict, LostNodes};
 use serde_json::json;
 

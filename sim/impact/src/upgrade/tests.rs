@@ -1,6 +1,6 @@
 //! Drains that overlap.
 
-use crate::needs::fixture::*;
+use crate::needs::tests::fixture::*;
 use crate::{Assessment, LossKind, LossOptions};
 use serde_json::json;
 

@@ -1,6 +1,6 @@
 mod recoveries;
 
-use crate::needs::fixture::*;
+use crate::needs::tests::fixture::*;
 use crate::{Answer, Assessment, Check, LossKind, LossOptions, LossVerdict, PageUse};
 use quorate_kubernetes::software::Requirements;
 use serde_json::{Value, json};
