@@ -4,9 +4,7 @@ use crate::diagnostics::RepeatedFinding;
 use crate::input::CheckedInput;
 use quorate_manifest::diagnostic::Severity;
 use quorate_manifest::text::count_text;
-
-const SCREEN_LINES: usize = 30;
-const SCREEN_COLUMNS: usize = 100;
+use quorate_pages::terminal::fits_screen;
 
 /// The verdict, followed by as much detail as fits.
 pub(super) fn text(
@@ -27,7 +25,7 @@ pub(super) fn text(
     let shorter = (errors..=errors + warnings).rev();
     let mut layouts = shorter
         .flat_map(|blocks| [true, false].map(|has_notes| SummaryLayout { blocks, has_notes }));
-    let fitting = layouts.find(|layout| height(&page(*layout, false)) <= SCREEN_LINES);
+    let fitting = layouts.find(|layout| fits_screen(&page(*layout, false)));
     let shortest = SummaryLayout {
         blocks: errors,
         has_notes: false,
@@ -78,10 +76,4 @@ fn body(
         .iter()
         .flat_map(|part| ["\n", part.as_str()])
         .collect()
-}
-
-/// The lines that a text takes when long ones wrap.
-fn height(text: &str) -> usize {
-    let columns = text.lines().map(|line| line.chars().count());
-    columns.map(|it| it.div_ceil(SCREEN_COLUMNS).max(1)).sum()
 }

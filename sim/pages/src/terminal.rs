@@ -4,9 +4,11 @@
 //! does not know whether there is a terminal: the caller gives the width.
 
 mod layout;
+mod screen;
 mod wrap;
 
 pub use layout::Width;
+pub use screen::{SCREEN, SCREEN_LINES, fits_screen};
 pub use wrap::wrapped;
 
 use crate::page::{Page, PageBlock, PageSection, PageTable, TableCell};

@@ -8,13 +8,9 @@ use super::{Answer, WorkloadAnswer};
 use crate::notes::some_of;
 use crate::result::LossVerdict;
 use quorate_manifest::text::count_text;
-use quorate_pages::terminal::{self, Width};
+use quorate_pages::terminal::{self, SCREEN, fits_screen};
 use quorate_pages::{PageBlock, Summary, first_blocks};
 use std::collections::BTreeSet;
-
-/// The screen that a summary fits.
-const LINES: usize = 30;
-const COLUMNS: usize = 100;
 
 /// How much a summary shows.
 #[derive(Clone, Copy)]
@@ -61,12 +57,8 @@ pub fn summary(answer: &Answer<'_>) -> Summary {
     let mut room = Room::MOST;
     loop {
         let summary = within(answer, room);
-        let text = terminal::summary(&summary, Width::Columns(COLUMNS));
-        let lines = text
-            .lines()
-            .map(|it| it.chars().count().div_ceil(COLUMNS).max(1));
         match room.less() {
-            Some(less) if lines.sum::<usize>() > LINES => room = less,
+            Some(less) if !fits_screen(&terminal::summary(&summary, SCREEN)) => room = less,
             _ => return summary,
         }
     }

@@ -1,11 +1,7 @@
 //! Shortens lists until they fit one screen. Does not know what they list.
 
 use quorate_manifest::text::plain;
-use quorate_pages::terminal::{Width, wrapped};
-
-/// The size of a screen. Terminals of other sizes show the same entries.
-const LINES: usize = 30;
-const COLUMNS: usize = 100;
+use quorate_pages::terminal::{SCREEN, SCREEN_LINES, Width, fits_screen, wrapped};
 
 /// One entry of a list.
 pub(super) struct ListEntry {
@@ -42,7 +38,7 @@ impl SummaryList {
         Self {
             heading,
             sign,
-            shown: entries.len().min(LINES),
+            shown: entries.len().min(SCREEN_LINES),
             entries,
         }
     }
@@ -82,17 +78,12 @@ impl SummaryScreen {
         self.lists.retain(|list| !list.entries.is_empty());
         for (first, least) in [(0, 1), (1, 0)] {
             for at in (first..self.lists.len()).rev() {
-                while self.lists[at].shown > least && self.height() > LINES {
+                while self.lists[at].shown > least && !fits_screen(&self.text(SCREEN)) {
                     self.lists[at].shown -= 1;
                 }
             }
         }
         self
-    }
-
-    fn height(&self) -> usize {
-        let rows = |line: &str| line.chars().count().div_ceil(COLUMNS).max(1);
-        self.text(Width::Columns(COLUMNS)).lines().map(rows).sum()
     }
 
     pub(super) fn text(&self, width: Width) -> String {
