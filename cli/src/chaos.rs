@@ -6,11 +6,9 @@ mod judged;
 mod kubernetes;
 mod merge;
 mod output;
+mod review;
 mod seeds;
 mod source;
-
-pub(crate) use judged::JudgedCampaign;
-pub(crate) use source::CampaignSource;
 
 use crate::args::ChaosArgs;
 use crate::campaign::{self, bar, jobs};
@@ -18,17 +16,19 @@ use crate::exit::Exit;
 use crate::gate::Gate;
 use crate::input::CheckedInput;
 use crate::prepare::{ChaosFiles, prepare};
-use crate::review::{self, Review};
 use crate::scenario_world::RunnableScenario;
 use crate::shrink;
 use crate::suite;
 use crate::swarm;
 #[cfg(feature = "reports")]
 use crate::terminal;
+use judged::JudgedCampaign;
 use output::CampaignReports;
 use quorate_chaos::outcome::RunOutcome;
 use quorate_chaos::results::ChaosCampaign;
 use quorate_manifest::text::plain;
+use review::Review;
+use source::CampaignSource;
 
 /// Runs scenarios, and reports which expectations held.
 pub(crate) fn run(args: &ChaosArgs) -> Exit {

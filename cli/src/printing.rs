@@ -3,12 +3,44 @@
 use crate::exit::Exit;
 use crate::terminal;
 use quorate_pages::{Page, Summary};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// Prints that a report cannot be written, and returns the exit code for that.
 pub(crate) fn unwritable(path: &Path, error: &std::io::Error) -> Exit {
     terminal::unwritable(path, error);
     Exit::Invalid
+}
+
+/// The path of a report, if the user asked for it, and the function that makes its text.
+pub(crate) type ReportOutput<'a> = (&'a Option<PathBuf>, &'a dyn Fn() -> String);
+
+/// Writes the reports that the user asked for, until one fails.
+pub(crate) fn write_reports(outputs: &[ReportOutput<'_>]) -> Result<(), Exit> {
+    for (path, text) in outputs {
+        if let Some(path) = path {
+            write_report(path, &text())?;
+        }
+    }
+    Ok(())
+}
+
+/// Writes a report; `-` is the standard output.
+pub(crate) fn write_report(path: &Path, text: &str) -> Result<(), Exit> {
+    if path.as_os_str() == "-" {
+        terminal::print(text);
+        return Ok(());
+    }
+    std::fs::write(path, text).map_err(|error| unwritable(path, &error))
+}
+
+/// Prints a summary to the standard output, or to the standard error if a report goes to the standard output.
+pub(crate) fn print_summary(text: &str, report_paths: &[&Option<PathBuf>]) {
+    let mut paths = report_paths.iter().copied().flatten();
+    if paths.any(|path| path.as_os_str() == "-") {
+        terminal::eprint(text)
+    } else {
+        terminal::print(text)
+    }
 }
 
 /// The summary of a report; with `full`, its verdict and all its sections.

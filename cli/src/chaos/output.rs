@@ -1,11 +1,12 @@
 //! The reports that a user asked for. Their files are opened before the first run, so that a wrong path fails
 //! early.
 
-use super::{CampaignSource, JudgedCampaign};
+use super::judged::JudgedCampaign;
+use super::review::Review;
+use super::source::CampaignSource;
 use crate::args::ChaosArgs;
 use crate::exit::Exit;
 use crate::printing::unwritable;
-use crate::review::Review;
 use crate::terminal;
 use quorate_chaos::results::{ChaosCampaign, gated_summary, json, junit, page, summary};
 use quorate_manifest::text::plain;

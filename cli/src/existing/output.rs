@@ -4,40 +4,30 @@ use crate::args::ExistingArgs;
 use crate::exit::Exit;
 #[cfg(feature = "live")]
 use crate::live::existing::push_metrics;
-use crate::review::sarif::{SarifResult, sarif};
+use crate::printing::{ReportOutput, print_summary, write_reports};
+use crate::sarif::{SarifResult, sarif};
 use crate::terminal;
 use quorate_impact::{Answer, LossVerdict, PageUse, opening, page};
 use quorate_kubernetes::Objects;
 use quorate_manifest::diagnostic::{Diagnostic, Finding, Path, TextSpan};
 use quorate_pages::html_with_opening;
 use serde_json::json;
-use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
 
 pub(super) const VERSION: &str = env!("CARGO_PKG_VERSION");
-
-/// Where a report goes, and what makes it.
-type Output<'a> = (&'a Option<PathBuf>, &'a dyn Fn() -> String);
 
 /// Writes the reports, and prints the summary where none of them goes.
 pub(super) fn write(
     summary: &str,
     args: &ExistingArgs,
-    outputs: &[Output<'_>],
+    outputs: &[ReportOutput<'_>],
 ) -> Result<(), Exit> {
     let paths = outputs
         .iter()
         .map(|it| it.0)
         .chain([&args.metrics, &args.save_dump]);
-    if paths.flatten().any(|path| path.as_os_str() == "-") {
-        terminal::eprint(summary)
-    } else {
-        terminal::print(summary)
-    }
-    let mut asked = outputs
-        .iter()
-        .filter_map(|(path, text)| Some((path.as_ref()?, text)));
-    asked.try_for_each(|(path, text)| crate::review::write(path, &text()))
+    print_summary(summary, &Vec::from_iter(paths));
+    write_reports(outputs)
 }
 
 pub(super) fn export_metrics(answer: &Answer<'_>, args: &ExistingArgs) -> Result<(), Exit> {

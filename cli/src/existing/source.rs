@@ -48,7 +48,7 @@ pub(super) fn read(
         }
     };
     if let Some(file) = &args.save_dump {
-        crate::review::write(file, &objects.sanitized())?;
+        crate::printing::write_report(file, &objects.sanitized())?;
     }
     prepare(name, objects, args, bad).map(Some)
 }

@@ -77,7 +77,7 @@ pub(super) fn complete(
     let names = headings(args);
     let (mut designs, mut dumps) = (document.reports.iter(), document.existing.iter());
     let contents = inputs.is_dump.iter().filter_map(|is_dump| {
-        if is_dump {
+        if *is_dump {
             dumps.next().map(Compared::Existing)
         } else {
             designs.next().map(Compared::Design)

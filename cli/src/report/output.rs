@@ -2,11 +2,11 @@
 
 use crate::args::ReportArgs as Args;
 use crate::exit::Exit;
-use crate::printing::{printed, section_text, unwritable};
-use crate::terminal;
+use crate::printing::{
+    self, ReportOutput, print_summary, printed, section_text, unwritable, write_report,
+};
 use quorate_pages::{Page, Summary};
 use quorate_planning::document::ReportDocument;
-use std::path::Path;
 
 fn comment(document: &ReportDocument) -> String {
     let change = document
@@ -29,36 +29,23 @@ pub(super) fn write_reports(
         let text = serde_json::to_string_pretty(document).expect("a report is plain data");
         text + "\n"
     };
-    let mut stdout_used = false;
-    let forms: [(_, ReportForm<'_>); 4] = [
+    let forms: [ReportOutput<'_>; 4] = [
         (&args.html, html),
         (&args.md, &|| quorate_pages::markdown(page)),
         (&args.comment, &|| comment(document)),
         (&args.json, &json),
     ];
-    for (path, form) in forms {
-        let Some(path) = path else { continue };
-        if path.as_os_str() == "-" {
-            stdout_used = true;
-            terminal::print(&form());
-        } else {
-            write(path, &form())?;
-        }
-    }
+    printing::write_reports(&forms)?;
     if let Some(directory) = &args.csv {
         for (name, text) in quorate_pages::csv(page) {
-            write(&directory.join(name), &text)?;
+            write_report(&directory.join(name), &text)?;
         }
     }
     let text = match args.section.as_deref() {
         None => printed(summary, page, args.full),
         Some(id) => section_text(page, id)?,
     };
-    if stdout_used {
-        terminal::eprint(&text)
-    } else {
-        terminal::print(&text)
-    }
+    print_summary(&text, &forms.map(|(path, _)| path));
     Ok(())
 }
 
@@ -78,8 +65,4 @@ pub(super) fn writable(args: &Args) -> Result<(), Exit> {
         }
     }
     Ok(())
-}
-
-fn write(path: &Path, text: &str) -> Result<(), Exit> {
-    std::fs::write(path, text).map_err(|error| unwritable(path, &error))
 }

@@ -1,6 +1,6 @@
 //! The results of a campaign in a comment.
 
-use crate::chaos::JudgedCampaign;
+use crate::chaos::judged::JudgedCampaign;
 use crate::exit::Exit;
 use quorate_chaos::results::{EarlierResult, review_blocks, unknown_blocks};
 use quorate_pages::PageBlock;

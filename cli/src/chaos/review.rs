@@ -5,20 +5,19 @@
 mod designs;
 mod findings;
 mod results;
-pub(crate) mod sarif;
 
+use super::judged::JudgedCampaign;
+use super::source::CampaignSource;
 use crate::args::ChaosArgs;
-use crate::chaos::{CampaignSource, JudgedCampaign};
 use crate::diagnostics::{self, SeverityCounts};
 use crate::exit::Exit;
 use crate::input::CheckedInput;
-use crate::printing::unwritable;
-use crate::{prepare, terminal};
+use crate::printing::write_reports;
+use crate::{prepare, sarif};
 #[cfg(feature = "reports")]
 use designs::ReviewedDesigns;
 use quorate_pages::{PageBlock, markdown_comment};
 use std::collections::BTreeMap;
-use std::path::Path;
 
 /// Errors that a summary shows outside its details.
 const SHOWN_ERRORS: usize = 5;
@@ -79,14 +78,8 @@ pub(crate) fn refuse(args: &ChaosArgs, checked: &[CheckedInput]) -> Exit {
     let exit = prepare::refuse(checked);
     let summary = || refusal(checked);
     let findings = || sarif::sarif(&findings::errors(checked));
-    let reports: [(_, &dyn Fn() -> String); 2] = [(&args.md, &summary), (&args.sarif, &findings)];
-    for (path, report) in reports {
-        let Some(path) = path else { continue };
-        if let Err(failed) = write(path, &report()) {
-            return failed;
-        }
-    }
-    exit
+    let written = write_reports(&[(&args.md, &summary), (&args.sarif, &findings)]);
+    written.err().unwrap_or(exit)
 }
 
 fn refusal(checked: &[CheckedInput]) -> String {
@@ -102,13 +95,4 @@ fn refusal(checked: &[CheckedInput]) -> String {
     ];
     let counts = SeverityCounts::of(checked);
     markdown_comment(&format!("Nothing was run: {counts}."), &blocks)
-}
-
-/// Writes a report; `-` is the standard output.
-pub(crate) fn write(path: &Path, text: &str) -> Result<(), Exit> {
-    if path.as_os_str() == "-" {
-        terminal::print(text);
-        return Ok(());
-    }
-    std::fs::write(path, text).map_err(|error| unwritable(path, &error))
 }

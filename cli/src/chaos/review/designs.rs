@@ -3,7 +3,7 @@
 
 use crate::args::ChaosArgs;
 use crate::campaign::{bar, jobs};
-use crate::chaos::JudgedCampaign;
+use crate::chaos::judged::JudgedCampaign;
 use crate::exit::Exit;
 use crate::input;
 use crate::input::measured_data::MeasuredData;

@@ -1,8 +1,8 @@
 //! What does not hold, as findings at the lines that cause it.
 
-use super::sarif::SarifResult;
-use crate::chaos::JudgedCampaign;
+use crate::chaos::judged::JudgedCampaign;
 use crate::input::{CheckedInput, include};
+use crate::sarif::SarifResult;
 use quorate_chaos::outcome::RunOutcome;
 use quorate_chaos::results::{ChaosCampaign, ScenarioRuns, failure_cause};
 use quorate_chaos::run::expectation_of;
@@ -190,7 +190,7 @@ mod tests {
     use quorate_chaos::outcome::Verdict;
     use quorate_chaos::run::check;
 
-    const MANIFEST: &str = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+    const MANIFEST: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
     #[test]
     fn search_has_a_finding_for_each_way_to_fail() {
