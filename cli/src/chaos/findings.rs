@@ -1,6 +1,6 @@
 //! The problems of a failed run, under names that stay the same from one commit to the next.
 
-use quorate_chaos::outcome::{ExpectationOutcome, MeasureUnit, RunOutcome, Verdict};
+use quorate_chaos::outcome::{ExpectationOutcome, MeasureUnit, OutcomeKind, RunOutcome, Verdict};
 use quorate_chaos::results::ScenarioRuns;
 use quorate_chaos::shrink::without_bound;
 use quorate_impact::{GateFinding, Harm};
@@ -40,9 +40,7 @@ pub(super) fn of_run(suite: &ScenarioRuns, run: &RunOutcome, prefix: &str) -> Ve
         .expectations
         .iter()
         .filter(|it| !it.verdict.is_acceptable());
-    let timed_out = missed
-        .clone()
-        .filter(|it| it.detail.starts_with("timed out"));
+    let timed_out = missed.clone().filter(|it| it.kind == OutcomeKind::TimedOut);
     let watched_ms = timed_out.filter_map(|it| it.value).min();
     let all = workloads
         .chain(budgets)
@@ -62,8 +60,7 @@ fn of_expectation(missed: &ExpectationOutcome, watched_ms: Option<u64>) -> (Stri
         (MeasureUnit::Ms, Some(ms)) if watched_ms.is_none_or(|it| ms + ONSET_MS < it) => {
             (name.to_owned(), seconds(ms))
         }
-        // Under an upper bound, a lower share is not worse.
-        (MeasureUnit::Share, Some(share)) if !missed.name.contains(" <= ") => {
+        (MeasureUnit::Share, Some(share)) if missed.kind != OutcomeKind::ShareWithUpperBound => {
             (name.to_owned(), Harm::Availability(Reverse(Percent(share))))
         }
         (MeasureUnit::Count, Some(count)) => (format!("{name}: {count}"), Harm::Never),

@@ -54,6 +54,8 @@ pub struct PodSpec {
     pub probe_delay: Span,
     /// Rules that the scheduler does not know, as in "it has scheduling gates".
     pub unknown_rules: Vec<String>,
+    /// One of those rules is a toleration, which the template therefore lacks.
+    pub has_unknown_toleration: bool,
     /// Its modeled annotations.
     pub annotations: Labels,
     /// Its containers, without init containers.
@@ -130,6 +132,7 @@ impl RawPodSpec {
             grace: seconds(self.termination_grace_period_seconds.unwrap_or(30)),
             probe_delay: self.probe_delay(),
             unknown_rules: self.unknown_rules(),
+            has_unknown_toleration: self.has_unknown_toleration(),
             annotations: metadata.annotations,
             runs_once: matches!(self.restart_policy.as_str(), "Never" | "OnFailure"),
             host_paths: self.host_paths(),
@@ -160,6 +163,10 @@ impl RawPodSpec {
         spec
     }
 
+    fn has_unknown_toleration(&self) -> bool {
+        self.tolerations.iter().any(|one| one.known().is_none())
+    }
+
     fn unknown_rules(&self) -> Vec<String> {
         let mut rules = Vec::new();
         if !KNOWN_SCHEDULERS.contains(&self.scheduler_name.as_str()) {
@@ -169,7 +176,7 @@ impl RawPodSpec {
         if let (Some(class), None) = (&self.runtime_class_name, self.priority) {
             rules.push(format!("it uses the RuntimeClass {class}"));
         }
-        if self.tolerations.iter().any(|one| one.known().is_none()) {
+        if self.has_unknown_toleration() {
             rules.push("it has a toleration that compares numbers".to_owned());
         }
         rules

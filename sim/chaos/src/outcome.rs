@@ -160,9 +160,30 @@ pub struct ExpectationOutcome {
     pub value: Option<u64>,
     /// The unit of `value`.
     pub unit: MeasureUnit,
+    /// What reports have to treat specially. JSON does not have it, so [`crate::results::read_report`] restores it.
+    #[serde(skip)]
+    pub kind: OutcomeKind,
 }
 
-/// How the detail of an expectation begins that is missed and not required. Merged reports are read by it.
+/// The outcomes that reports and baselines tell apart.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum OutcomeKind {
+    /// None of the following.
+    #[default]
+    Other,
+    /// The expectation is missed, but not required.
+    Excused,
+    /// A phase reached its time limit before its goal.
+    TimedOut,
+    /// A share was compared with an upper bound, so a lower share is not worse.
+    ShareWithUpperBound,
+    /// The run proves nothing, for the reasons in the detail.
+    InvalidRun,
+    /// A drill did not inject one of its faults.
+    FaultNotInjected,
+}
+
+/// How the detail of an expectation begins that is missed and not required.
 const EXCUSED: &str = "missed, which fails no run";
 
 impl ExpectationOutcome {
@@ -171,6 +192,7 @@ impl ExpectationOutcome {
     pub fn excused(self) -> Self {
         Self {
             verdict: Verdict::Pass,
+            kind: OutcomeKind::Excused,
             detail: match self.detail.as_str() {
                 "" => EXCUSED.to_owned(),
                 detail => format!("{EXCUSED}: {detail}"),
@@ -182,7 +204,7 @@ impl ExpectationOutcome {
     /// Whether it is missed, and not required.
     #[must_use]
     pub fn is_excused(&self) -> bool {
-        self.detail.starts_with(EXCUSED)
+        self.kind == OutcomeKind::Excused
     }
 }
 

@@ -98,13 +98,21 @@ impl LossDomain<'_> {
         self.kind.loss_name(self.label)
     }
 
-    pub(crate) fn title(&self) -> String {
+    /// `zone eu-west-1a`.
+    pub(crate) fn description(&self) -> String {
         let label = self.label;
         match self.kind {
-            LossKind::Upgrade => format!("pool {label} upgraded"),
-            LossKind::Spot => "all spot nodes lost".to_owned(),
-            _ if self.is_fault_domain => format!("fault domain {label} lost"),
-            kind => format!("{} {label} lost", kind.word()),
+            LossKind::Upgrade => format!("pool {label}"),
+            LossKind::Spot => "all spot nodes".to_owned(),
+            _ if self.is_fault_domain => format!("fault domain {label}"),
+            kind => format!("{} {label}", kind.word()),
+        }
+    }
+
+    pub(crate) fn title(&self) -> String {
+        match self.kind {
+            LossKind::Upgrade => format!("{} upgraded", self.description()),
+            _ => format!("{} lost", self.description()),
         }
     }
 

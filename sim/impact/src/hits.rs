@@ -70,8 +70,11 @@ impl<'m, 'a> Subjects<'m, 'a> {
                 hits.push(self.hit(need, &outage.what, &outage.fate, outcome));
             }
             if noticed > self.rto_of(need) && need.pods.iter().any(|it| fate_of(*it).is_some()) {
-                let what = Hit::LOSES_REQUESTS;
-                hits.push(self.hit(need, what, &Fate::Back(noticed), outcome));
+                let what = "sends some requests to lost pods";
+                hits.push(Hit {
+                    is_partial: true,
+                    ..self.hit(need, what, &Fate::Back(noticed), outcome)
+                });
             }
         }
         hits
@@ -157,6 +160,7 @@ impl<'m, 'a> Subjects<'m, 'a> {
             }),
             origin: None,
             what: what.to_owned(),
+            is_partial: false,
             is_hidden: need.is_hidden,
         }
     }
@@ -189,6 +193,7 @@ impl LossResult {
         Self {
             name: domain.name(),
             title: domain.title(),
+            domain: domain.description(),
             kind: domain.kind,
             required: false,
             verdict: LossVerdict::Holds,

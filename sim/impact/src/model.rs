@@ -51,6 +51,8 @@ pub(crate) struct ModelPod<'a> {
 pub(crate) struct ModelWorkload<'a> {
     /// `Deployment shop/web`.
     pub(crate) title: String,
+    /// The kind in that title.
+    pub(crate) kind_name: String,
     pub(crate) name: Name,
     /// None for a pod without a controller.
     pub(crate) kind: Option<OwnerKind>,
@@ -284,11 +286,13 @@ impl<'a> ModelWorkload<'a> {
         let object = kind
             .clone()
             .and_then(|kind| objects.controllers.get(&(kind, name.clone())));
+        let kind_name = match kind {
+            None | Some(OwnerKind::Node) => "Pod".to_owned(),
+            Some(kind) => kind.to_string(),
+        };
         Self {
-            title: match kind {
-                None | Some(OwnerKind::Node) => format!("Pod {name}"),
-                Some(kind) => format!("{kind} {name}"),
-            },
+            title: format!("{kind_name} {name}"),
+            kind_name,
             name: name.clone(),
             kind: kind.clone(),
             line: object.map_or(line, |it| it.line),

@@ -91,6 +91,9 @@ pub struct LossResult {
     pub name: String,
     /// For people: `zone eu-west-1a lost`.
     pub title: String,
+    /// The failure domain in that title: `zone eu-west-1a`.
+    #[serde(skip)]
+    pub(crate) domain: String,
     /// What is lost.
     pub kind: LossKind,
     /// The cluster has to survive it.
@@ -171,6 +174,9 @@ pub struct Hit {
     /// What happens to it, without the reason: `loses its only pod`.
     #[serde(skip)]
     pub(crate) what: String,
+    /// It keeps enough pods, and fails only the requests that reach lost ones until Kubernetes has marked those.
+    #[serde(skip)]
+    pub(crate) is_partial: bool,
     /// It counts only through what depends on it.
     #[serde(skip)]
     pub(crate) is_hidden: bool,
@@ -279,9 +285,6 @@ impl LossResult {
 }
 
 impl Hit {
-    /// What happens to a subject that keeps enough pods, until Kubernetes has marked the lost ones.
-    pub(crate) const LOSES_REQUESTS: &str = "sends some requests to lost pods";
-
     /// Something without pods of its own that does not recover.
     pub(crate) fn lasting(subject: String, line: usize, kind: CauseKind, cause: String) -> Self {
         Self {
@@ -302,6 +305,7 @@ impl Hit {
             phases: None,
             origin: None,
             what: String::new(),
+            is_partial: false,
             is_hidden: false,
         }
     }

@@ -5,7 +5,7 @@
 mod recovery;
 mod two_losses;
 
-pub(crate) use recovery::longest_recovery;
+pub(crate) use recovery::{NoRecoveryTime, longest_recovery};
 
 use crate::availability::{Availability, AvailabilitySubject, SubjectKind};
 use crate::design::Design;

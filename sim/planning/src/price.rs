@@ -152,6 +152,9 @@ pub struct PriceLine {
     pub steps: Vec<TierStep>,
     /// The rows that were used.
     pub rows: Vec<UsedRow>,
+    /// For traffic: its purpose.
+    #[serde(skip)]
+    pub(crate) purpose: Option<TrafficPurpose>,
 }
 
 /// A group of items, in the order of a bill.
@@ -219,11 +222,34 @@ pub struct UnknownPrice {
     /// For machines: their type and region.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub machine_type: Option<String>,
+    /// The item without its details, for lists.
+    #[serde(skip)]
+    pub(crate) name: String,
+    /// For machines: the description of their line of the bill.
+    #[serde(skip)]
+    line: Option<String>,
 }
 
 impl UnknownPrice {
-    /// Machines are named by this and their line of the bill.
-    const MACHINES: &'static str = "machines of ";
+    fn new(name: String, fix: String) -> Self {
+        Self {
+            what: name.clone(),
+            fix,
+            machine_type: None,
+            name,
+            line: None,
+        }
+    }
+
+    /// The machines in this line of the bill. `owner` is their node pool, or their type if they have no pool.
+    fn machines(owner: &str, line: &str, machine_type: String, fix: String) -> Self {
+        Self {
+            what: format!("machines of {line}"),
+            machine_type: Some(machine_type),
+            line: Some(line.to_owned()),
+            ..Self::new(format!("machines of {owner}"), fix)
+        }
+    }
 }
 
 impl MonthPrice {

@@ -13,6 +13,36 @@ pub struct TimelineNote {
     pub track: TimelineTrack,
     /// What happened.
     pub text: String,
+    /// The same as a value, for the lines that verdicts and reports select.
+    #[serde(skip)]
+    pub event: Option<TimelineEvent>,
+}
+
+/// An event that verdicts or reports look for in a timeline.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum TimelineEvent {
+    /// The orchestrator has nothing left to do.
+    Converged,
+    /// A plan has resources that are blocked.
+    Blocked,
+    /// A step of a plan failed.
+    StepFailed,
+    /// An address was added to a DNS record, or removed from it.
+    DnsChanged,
+    /// The node with this label became Ready.
+    NodeReady(String),
+    /// The node with this label became NotReady.
+    NodeNotReady(String),
+}
+
+impl TimelineEvent {
+    pub(crate) fn track(&self) -> TimelineTrack {
+        match self {
+            Self::Converged | Self::Blocked | Self::StepFailed => TimelineTrack::Engine,
+            Self::DnsChanged => TimelineTrack::Entry,
+            Self::NodeReady(_) | Self::NodeNotReady(_) => TimelineTrack::Kube,
+        }
+    }
 }
 
 /// The source of a line in the timeline.

@@ -3,7 +3,7 @@
 
 use crate::clients::{DrillPopulation, DrillRequest, DrillRequestKind};
 use crate::observer::DrillObservations;
-use quorate_chaos::outcome::{ExpectationOutcome, RunOutcome, Verdict};
+use quorate_chaos::outcome::{ExpectationOutcome, OutcomeKind, RunOutcome, Verdict};
 use quorate_chaos::run::{
     ClientEvidence, InjectedFault, RunEvidence, RunFacts, SkippedFault, check, conclude, validity,
 };
@@ -115,7 +115,10 @@ impl DrillRecord {
                 Verdict::Skipped
             };
             let name = format!("{} in \"{phase}\" is injected", one.what);
-            check(name, verdict, one.reason.clone())
+            ExpectationOutcome {
+                kind: OutcomeKind::FaultNotInjected,
+                ..check(name, verdict, one.reason.clone())
+            }
         };
         let mut invalid = self.invalid.clone();
         if self.evidence.injected.is_empty() && !self.evidence.skipped.is_empty() {
@@ -238,6 +241,7 @@ pub(crate) fn note(at: Time, track: TimelineTrack, text: impl Into<String>) -> T
         at,
         track,
         text: text.into(),
+        event: None,
     }
 }
 

@@ -44,7 +44,12 @@ impl WireLog {
     pub(crate) fn note(&self, at: Time, track: TimelineTrack, text: String) {
         let mut entries = self.entries();
         entries.chain.add(hash_name(&text), at.0);
-        entries.notes.push(TimelineNote { at, track, text });
+        entries.notes.push(TimelineNote {
+            at,
+            track,
+            text,
+            event: None,
+        });
     }
 
     /// Adds a DNS message to the hash, byte by byte.

@@ -25,6 +25,24 @@ const CAPTION: &str = "Failures, worst first. Clients: those that are affected m
                        until their last failed request. Failed requests: the share of their requests \
                        in the whole run, which lasts until the cluster has recovered.";
 
+/// The lists in which reports explain failures, in their order.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ReasonList {
+    Required,
+    NotRequired,
+    OurErrors,
+}
+
+impl ReasonList {
+    fn heading(self) -> &'static str {
+        match self {
+            Self::Required => REQUIRED,
+            Self::NotRequired => NOT_REQUIRED,
+            Self::OurErrors => OUR_ERRORS,
+        }
+    }
+}
+
 /// What a run says about a failure that does not hold.
 struct FailureReason<'a> {
     failure: &'a ScenarioRuns,
@@ -87,7 +105,8 @@ impl SuiteResult<'_> {
         for line in wrapped(CAPTION, width.columns().unwrap_or(usize::MAX)) {
             let _ = writeln!(out, "{line}");
         }
-        for (heading, reasons) in self.reasons() {
+        for (list, reasons) in self.reasons() {
+            let heading = list.heading();
             let _ = writeln!(out, "\n{heading}");
             for reason in reasons {
                 let _ = writeln!(
@@ -105,11 +124,12 @@ impl SuiteResult<'_> {
     }
 
     /// Why failures do not hold, under headings; none is empty.
-    fn reasons(&self) -> Vec<(&'static str, Vec<FailureReason<'_>>)> {
-        let mut all = [REQUIRED, NOT_REQUIRED, OUR_ERRORS].map(|heading| (heading, Vec::new()));
+    fn reasons(&self) -> Vec<(ReasonList, Vec<FailureReason<'_>>)> {
+        use ReasonList::{NotRequired, OurErrors, Required};
+        let mut all = [Required, NotRequired, OurErrors].map(|list| (list, Vec::new()));
         for (failure, _) in &self.rows {
-            let mut add = |at: usize, run: &RunOutcome, lines| {
-                all[at].1.push(FailureReason {
+            let mut add = |list: ReasonList, run: &RunOutcome, lines| {
+                all[list as usize].1.push(FailureReason {
                     failure,
                     seed: run.seed,
                     lines,
@@ -120,13 +140,13 @@ impl SuiteResult<'_> {
                 .iter()
                 .filter(|run| !run.diagnosis.differences.is_empty());
             if let Some(run) = disputed.next() {
-                add(2, run, run.diagnosis.differences.clone());
+                add(OurErrors, run, run.diagnosis.differences.clone());
             }
             match failure.missed_run() {
                 Some(run) if run.verdict.is_acceptable() => {
-                    add(1, run, cause_lines(run)[..1].to_vec())
+                    add(NotRequired, run, cause_lines(run)[..1].to_vec())
                 }
-                Some(run) => add(0, run, cause_lines(run)),
+                Some(run) => add(Required, run, cause_lines(run)),
                 None => {}
             }
         }
@@ -136,14 +156,17 @@ impl SuiteResult<'_> {
     }
 
     /// The same as tables.
-    fn reason_tables(&self, at: usize) -> impl Iterator<Item = PageTable> {
+    fn reason_tables(&self, at: usize) -> impl Iterator<Item = (ReasonList, PageTable)> {
         self.reasons()
             .into_iter()
             .enumerate()
-            .map(move |(number, (heading, reasons))| {
+            .map(move |(number, (list, reasons))| {
                 let columns = ["failure", "cause", "command"].map(TableColumn::words);
-                let mut table =
-                    PageTable::new(format!("why-{at}-{number}"), heading, columns.to_vec());
+                let mut table = PageTable::new(
+                    format!("why-{at}-{number}"),
+                    list.heading(),
+                    columns.to_vec(),
+                );
                 for FailureReason {
                     failure,
                     seed,
@@ -156,13 +179,13 @@ impl SuiteResult<'_> {
                             .to_vec(),
                     );
                 }
-                table
+                (list, table)
             })
     }
 
     /// For a page.
     pub(super) fn section(&self, at: usize) -> PageSection {
-        let mut tables: Vec<PageTable> = self.reason_tables(at).collect();
+        let mut tables: Vec<PageTable> = self.reason_tables(at).map(|it| it.1).collect();
         tables.push(self.table(at));
         self.section_with(at, tables)
     }
@@ -171,7 +194,7 @@ impl SuiteResult<'_> {
     pub(super) fn section_for_review(&self, at: usize) -> PageSection {
         let reasons = self
             .reason_tables(at)
-            .filter(|table| table.caption != REQUIRED);
+            .filter_map(|(list, table)| (list != ReasonList::Required).then_some(table));
         self.section_with(
             at,
             [self.table_with_quorum(at)]

@@ -1,7 +1,7 @@
 //! The verdict of a campaign in one line, with which every report for people begins.
 
 use super::{ChaosCampaign, FailureImpact, ScenarioRuns, own_scenarios};
-use crate::outcome::{RunOutcome, Verdict};
+use crate::outcome::{OutcomeKind, RunOutcome, Verdict};
 use quorate_manifest::text::{count_text, plain};
 use std::collections::BTreeSet;
 
@@ -49,7 +49,7 @@ fn doubts(all: &[&ScenarioRuns]) -> Vec<String> {
 /// A drill has a check for each fault that it skips. A run that was read from JSON has no series.
 fn skipped_all_faults(run: &RunOutcome) -> bool {
     let mut checks = run.expectations.iter();
-    checks.any(|it| it.verdict == Verdict::Skipped && it.name.ends_with(" is injected"))
+    checks.any(|it| it.verdict == Verdict::Skipped && it.kind == OutcomeKind::FaultNotInjected)
         && !run.series.phases.is_empty()
         && run.series.faults.is_empty()
 }

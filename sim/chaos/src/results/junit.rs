@@ -3,7 +3,7 @@
 
 use super::json::fingerprint;
 use super::{CampaignGate, ChaosCampaign, ScenarioRuns, unknown};
-use crate::outcome::{ExpectationOutcome, MeasureUnit, RunOutcome, Verdict};
+use crate::outcome::{ExpectationOutcome, RunOutcome, Verdict};
 use crate::run::check;
 use quorate_pages::junit::{JunitCase, JunitLayout, JunitResult, JunitSuite, junit_xml};
 
@@ -54,26 +54,10 @@ fn cases(run: &RunOutcome) -> Vec<ExpectationOutcome> {
     }
     let told = cases.iter().any(|case| case.verdict == run.verdict);
     if cases.is_empty() || (!told && !run.verdict.is_acceptable()) {
-        cases.push(ExpectationOutcome {
-            name: "the run as a whole".to_owned(),
-            verdict: run.verdict,
-            detail: String::new(),
-            value: None,
-            unit: MeasureUnit::None,
-        });
+        cases.push(check("the run as a whole", run.verdict, String::new()));
     }
-    cases.extend(
-        run.diagnosis
-            .not_judged
-            .iter()
-            .map(|why| ExpectationOutcome {
-                name: why.clone(),
-                verdict: Verdict::Skipped,
-                detail: why.clone(),
-                value: None,
-                unit: MeasureUnit::None,
-            }),
-    );
+    let not_judged = run.diagnosis.not_judged.iter();
+    cases.extend(not_judged.map(|why| check(why, Verdict::Skipped, why.clone())));
     cases
 }
 

@@ -1,7 +1,7 @@
 //! Joins the JSON reports of shards. The result is that of the same runs on one machine.
 
 use super::{CampaignShard, ChaosCampaign, ScenarioRuns};
-use crate::outcome::RunOutcome;
+use crate::outcome::{ExpectationOutcome, MeasureUnit, OutcomeKind, RunOutcome};
 use crate::shrink::{MOST_SHRUNK, ShrunkFailure};
 use crate::suite::FailureDemand;
 use quorate_manifest::time::Span;
@@ -117,7 +117,10 @@ pub fn read_report(text: &str) -> Result<ChaosCampaign, InvalidReport> {
         })
     });
     let mut suites: Vec<ScenarioRuns> = suites.collect::<Result<_, InvalidReport>>()?;
-    for RunEntry { run, file } in report.runs {
+    for RunEntry { mut run, file } in report.runs {
+        for outcome in &mut run.expectations {
+            outcome.kind = stored_kind(outcome);
+        }
         let mut own = suites.iter_mut();
         let own = own.find(|suite| suite.file == file && suite.scenario == run.scenario);
         let own = own.ok_or_else(|| InvalidReport::UnknownScenario(run.scenario.clone()))?;
@@ -134,6 +137,25 @@ pub fn read_report(text: &str) -> Result<ChaosCampaign, InvalidReport> {
         shard: report.shard,
         suites,
     })
+}
+
+/// Recognizes the kind of an outcome by its texts, because a stored report has nothing else. These texts are part of
+/// the format.
+fn stored_kind(outcome: &ExpectationOutcome) -> OutcomeKind {
+    let ExpectationOutcome { name, detail, .. } = outcome;
+    if detail.starts_with("missed, which fails no run") {
+        OutcomeKind::Excused
+    } else if name.ends_with(" is valid") {
+        OutcomeKind::InvalidRun
+    } else if name.ends_with(" is injected") {
+        OutcomeKind::FaultNotInjected
+    } else if detail.starts_with("timed out") {
+        OutcomeKind::TimedOut
+    } else if outcome.unit == MeasureUnit::Share && name.contains(" <= ") {
+        OutcomeKind::ShareWithUpperBound
+    } else {
+        OutcomeKind::Other
+    }
 }
 
 /// The campaign of which these are all shards.
@@ -287,6 +309,32 @@ mod tests {
         assert_eq!(json::json(&merged), json::json(&whole));
         let text = |campaign| summary(campaign, Width::Columns(100));
         assert_eq!(text(&merged), text(&whole));
+    }
+
+    #[test]
+    fn stored_outcomes_get_their_kinds_back() {
+        use crate::run::{check, validity};
+        let missed = |name: &str, detail: &str| check(name, Verdict::FailSlo, detail.to_owned());
+        let outcomes = vec![
+            missed("elections <= 3", "4"),
+            missed("elections <= 3", "4").excused(),
+            validity("the run is valid", &["no steady state".to_owned()]).unwrap(),
+            ExpectationOutcome {
+                kind: OutcomeKind::TimedOut,
+                ..missed("as desired in \"lost\" <= 5m", "timed out")
+            },
+            ExpectationOutcome {
+                kind: OutcomeKind::ShareWithUpperBound,
+                unit: MeasureUnit::Share,
+                ..missed("availability <= 50%", "")
+            },
+        ];
+        let mut campaign = sample::campaign();
+        campaign.suites[0].runs[0]
+            .expectations
+            .clone_from(&outcomes);
+        let stored = read_report(&json::json(&campaign)).unwrap();
+        assert_eq!(stored.suites[0].runs[0].expectations, outcomes);
     }
 
     #[test]

@@ -43,11 +43,9 @@ pub(super) fn held(
         .map(|value| value_text(value, unit))
         .unwrap_or_default();
     ExpectationOutcome {
-        name: name.to_owned(),
-        verdict,
-        detail,
         value,
         unit,
+        ..crate::run::check(name, verdict, detail)
     }
 }
 
@@ -56,6 +54,7 @@ pub(super) fn note(ms: u64, track: TimelineTrack, text: impl Into<String>) -> Ti
         at: Time::ZERO + Span::from_ms(ms),
         track,
         text: text.into(),
+        event: None,
     }
 }
 

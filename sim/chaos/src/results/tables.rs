@@ -3,7 +3,9 @@
 use super::ScenarioRuns;
 use super::predicted_times::{PredictedTime, PredictionAgreement};
 use super::statistics::{ExpectationStatistics, RecoveryStatistics, ValueDistribution};
-use crate::outcome::{ExpectationOutcome, MeasureUnit, RunOutcome, Verdict, value_text};
+use crate::outcome::{
+    ExpectationOutcome, MeasureUnit, OutcomeKind, RunOutcome, Verdict, value_text,
+};
 use quorate_pages::{PageTable, TableCell, TableColumn, Tone};
 
 /// A verdict, with its tone.
@@ -157,7 +159,7 @@ pub(super) fn miss_text(outcome: &ExpectationOutcome) -> String {
     match outcome.detail.as_str() {
         "" => format!("{verdict}: {name}"),
         // The name of this check says the opposite of its verdict.
-        detail if verdict == Verdict::Invalid && name.ends_with(" is valid") => {
+        detail if outcome.kind == OutcomeKind::InvalidRun => {
             format!("{verdict}: {detail}")
         }
         detail => format!("{verdict}: {name}: {detail}"),

@@ -5,14 +5,14 @@ mod affected;
 mod clients;
 mod sentence;
 
-use super::evaluate::{bound, expectation_of, interval};
+use super::evaluate::{bound, expectation_of, interval, phase_of};
 use super::evidence::{PlayedPhase, RunEvidence};
 use crate::outcome::{MeasureUnit, RunCause, RunOutcome, Verdict};
 use crate::scenario::{Expectation, PhaseGoal, Scenario, ScenarioMeasure};
 use quorate_manifest::manifest::Cluster;
 use quorate_manifest::time::{Span, Time};
 use quorate_world::obstacle::{ObstacleEpisode, ObstacleKind, spec_path};
-use quorate_world::timeline::TimelineTrack;
+use quorate_world::timeline::{TimelineEvent, TimelineTrack};
 use quorate_world::traffic::stats::CALM;
 use std::cmp::Reverse;
 
@@ -41,9 +41,8 @@ impl PlayedRun<'_> {
             let limit = limit.and_then(|limit| bound(expected.measure, limit));
             return self.cause_of_miss(run, expected, Span::from_ms(limit.unwrap_or(0) / 2));
         }
-        let mut phases = self.scenario.phases.iter().zip(&self.evidence.phases);
-        let is_it = |name: &str| missed.name.contains(&format!(" in \"{name}\" <= "));
-        let (phase, played) = phases.find(|(phase, _)| is_it(&phase.name))?;
+        let at = phase_of(missed, self.scenario)?;
+        let (phase, played) = (&self.scenario.phases[at], self.evidence.phases.get(at)?);
         self.cause_of_wait(run, phase.until?, played)
     }
 
@@ -131,7 +130,7 @@ impl PlayedRun<'_> {
         });
         notes
             .next()
-            .filter(|note| !note.text.starts_with("converged"))?;
+            .filter(|note| note.event != Some(TimelineEvent::Converged))?;
         if let Some(drain) = likeliest(self.long_drains(from, to)) {
             return Some(self.sentence(drain, None));
         }

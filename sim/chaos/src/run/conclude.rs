@@ -3,7 +3,9 @@
 use super::evaluate::evaluate;
 use super::evidence::RunEvidence;
 use super::series::{client_requests, recoveries, series};
-use crate::outcome::{ExpectationOutcome, MeasureUnit, RunDiagnosis, RunOutcome, Verdict};
+use crate::outcome::{
+    ExpectationOutcome, MeasureUnit, OutcomeKind, RunDiagnosis, RunOutcome, Verdict,
+};
 use crate::scenario::Scenario;
 use quorate_manifest::time::{Span, Time};
 use quorate_world::timeline::TimelineNote;
@@ -68,11 +70,15 @@ pub fn check(name: impl Into<String>, verdict: Verdict, detail: String) -> Expec
         detail,
         value: None,
         unit: MeasureUnit::None,
+        kind: OutcomeKind::Other,
     }
 }
 
 /// The check that a run proves something: it fails for any of these reasons.
 #[must_use]
 pub fn validity(name: &str, reasons: &[String]) -> Option<ExpectationOutcome> {
-    (!reasons.is_empty()).then(|| check(name, Verdict::Invalid, reasons.join("; ")))
+    (!reasons.is_empty()).then(|| ExpectationOutcome {
+        kind: OutcomeKind::InvalidRun,
+        ..check(name, Verdict::Invalid, reasons.join("; "))
+    })
 }

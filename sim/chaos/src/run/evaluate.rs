@@ -10,13 +10,16 @@ mod repair;
 
 use super::evidence::RunEvidence;
 use super::share::{ShareResult, judge_share};
-use crate::outcome::{ExpectationOutcome, MeasureUnit, RunOutcome, Verdict, value_text};
+use crate::outcome::{
+    ExpectationOutcome, MeasureUnit, OutcomeKind, RunOutcome, Verdict, value_text,
+};
 use crate::scenario::{Expectation, ExpectedAmount, Scenario, ScenarioMeasure};
 use measured_value::MeasuredValue;
 use quorate_manifest::units::{Duration, Percent};
 
 pub(super) use client_measures::failures_after;
 pub(super) use measures::interval;
+pub(super) use phase_goals::phase_of;
 
 /// Phases that are unavailable by design first, then those that wait for something, then the
 /// expectations in their order.
@@ -39,6 +42,7 @@ fn without_value(name: String, verdict: Verdict, reason: &str) -> ExpectationOut
         detail: reason.to_owned(),
         value: None,
         unit: MeasureUnit::None,
+        kind: OutcomeKind::Other,
     }
 }
 
@@ -62,6 +66,11 @@ fn evaluate_one(evidence: &RunEvidence, expected: &Expectation) -> ExpectationOu
         detail,
         value: measured.value,
         unit: measured.unit,
+        kind: if measured.unit == MeasureUnit::Share && expected.at_most.is_some() {
+            OutcomeKind::ShareWithUpperBound
+        } else {
+            OutcomeKind::Other
+        },
     };
     if expected.required || matches!(verdict, Verdict::Pass | Verdict::Invalid) {
         outcome
@@ -147,7 +156,7 @@ pub fn expectation_of(outcome: &ExpectationOutcome, scenario: &Scenario) -> Opti
 /// The bound that an outcome was compared with, in its unit; of two, the upper one.
 pub(crate) fn allowance(outcome: &ExpectationOutcome, scenario: &Scenario) -> Option<u64> {
     let Some(expected) = expectation_of(outcome, scenario).map(|at| &scenario.expect[at]) else {
-        return phase_goals::phase_of(outcome, scenario).map(|phase| phase.duration.0.as_ms());
+        return phase_of(outcome, scenario).map(|at| scenario.phases[at].duration.0.as_ms());
     };
     let amount = expected.at_most.as_ref().or(expected.at_least.as_ref())?;
     bound(expected.measure, amount)

@@ -194,13 +194,10 @@ impl ScenarioValidator<'_> {
                 .as_ref()
                 .is_some_and(|amount| bound(expected.measure, amount).is_none())
             {
-                let message = format!("the bound is not {}", unit(expected.measure));
-                self.error(
-                    "bad-bound",
-                    &path.field(name),
-                    message,
-                    example(expected.measure),
-                );
+                let (unit, example) = unit_and_example(expected.measure);
+                let message = format!("the bound is not {unit}");
+                let fix = format!("write it like `{example}`");
+                self.error("bad-bound", &path.field(name), message, fix);
             }
         }
         self.percentile(expected, path);
@@ -252,7 +249,7 @@ impl ScenarioValidator<'_> {
     }
 }
 
-fn unit(measure: ScenarioMeasure) -> &'static str {
+fn unit_and_example(measure: ScenarioMeasure) -> (&'static str, &'static str) {
     match measure {
         ScenarioMeasure::Leaderless
         | ScenarioMeasure::Converged
@@ -261,8 +258,8 @@ fn unit(measure: ScenarioMeasure) -> &'static str {
         | ScenarioMeasure::Repair
         | ScenarioMeasure::WorkloadDown
         | ScenarioMeasure::WorkersApart
-        | ScenarioMeasure::PodsMissing => "a duration",
-        ScenarioMeasure::Availability => "a percentage",
+        | ScenarioMeasure::PodsMissing => ("a duration", "90s"),
+        ScenarioMeasure::Availability => ("a percentage", "99.9%"),
         ScenarioMeasure::FailedOutsideElections
         | ScenarioMeasure::LostWrites
         | ScenarioMeasure::LostVolumes
@@ -272,14 +269,6 @@ fn unit(measure: ScenarioMeasure) -> &'static str {
         | ScenarioMeasure::Elections
         | ScenarioMeasure::Crashes
         | ScenarioMeasure::Diagnosed
-        | ScenarioMeasure::FailedCalls => "a count",
-    }
-}
-
-fn example(measure: ScenarioMeasure) -> &'static str {
-    match unit(measure) {
-        "a duration" => "write it like `90s`",
-        "a percentage" => "write it like `99.9%`",
-        _ => "write it like `3`",
+        | ScenarioMeasure::FailedCalls => ("a count", "3"),
     }
 }

@@ -103,14 +103,14 @@ impl HostAnswer<'_> {
             (Some(time), _) => format!("is {likely}{down} for {time}"),
             (None, _) => format!("{likely}stays {down}"),
         };
-        let event = match (loss.kind, loss.title.rsplit_once(' ').unwrap_or_default().0) {
-            (LossKind::Upgrade, pool) => format!("{pool} is upgraded"),
-            (LossKind::Spot, nodes) => format!("{nodes} fail"),
-            (_, domain) => format!("{domain} fails"),
+        let verb = match loss.kind {
+            LossKind::Upgrade => "is upgraded",
+            LossKind::Spot => "fail",
+            _ => "fails",
         };
         Some(format!(
-            "{} {state} if {event}: {}.",
-            self.host, outage.because
+            "{} {state} if {} {verb}: {}.",
+            self.host, loss.domain, outage.because
         ))
     }
 

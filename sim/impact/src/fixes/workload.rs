@@ -55,7 +55,7 @@ impl<'a> Patchable<'a> {
             "the cluster's add-on manager would revert it"
         } else if !pod.host_paths.is_empty() || may_have_data && !this.has_volumes() {
             "moving or adding pods could lose or split its data"
-        } else if pod.unknown_rules.iter().any(|it| it.contains("toleration")) {
+        } else if pod.has_unknown_toleration {
             "its tolerations are not understood"
         } else {
             return Ok(this);

@@ -36,12 +36,11 @@ pub(super) struct Group {
 impl Group {
     pub(super) fn of(model: &Model<'_>, id: usize, spec: &PodSpec, options: &LossOptions) -> Self {
         let workload = &model.workloads[id];
-        let kind = workload.title.split(' ').next().unwrap_or_default();
         let owner = workload.object.and_then(|it| it.owner.as_ref());
         let is_ephemeral = owner.is_some_and(|it| it.kind == OwnerKind::CronJob)
             || software::is_ephemeral(workload.kind.as_ref(), spec);
         let mut group = Self {
-            kind: kind.to_owned(),
+            kind: workload.kind_name.clone(),
             name: workload.name.clone(),
             line: workload.line,
             software: None,
@@ -66,7 +65,7 @@ impl Group {
         for annotations in annotations.into_iter().flatten() {
             group.declare(&Declared::of(annotations));
         }
-        group.declare(&options.requirements.of(kind, &workload.name));
+        group.declare(&options.requirements.of(&workload.kind_name, &workload.name));
         group
     }
 

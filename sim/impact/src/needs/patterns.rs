@@ -49,7 +49,7 @@ impl Unmatched {
             !controllers.any(|(kind, name)| pattern.matches(&kind.to_string(), name))
         };
         let workloads = model.workloads.iter();
-        names.extend(workloads.filter_map(|it| Some((it.title.split(' ').next()?, &it.name))));
+        names.extend(workloads.map(|it| (it.kind_name.as_str(), &it.name)));
         names.extend(
             objects
                 .routes

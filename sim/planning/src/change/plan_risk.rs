@@ -246,6 +246,7 @@ mod tests {
             adapter: AdapterId::Machines,
             desired: None,
             reason: String::new(),
+            deviation: None,
             after: after.to_vec(),
             settled: Vec::new(),
             reversible: Reversibility::Reversible,

@@ -52,11 +52,13 @@ impl DistanceCosts {
 
     fn lead(&self) -> String {
         let mut parts = self.workload_clauses();
+        let mut begins_with_etcd = false;
         if let Some(etcd) = &self.etcd {
             let all = || etcd.commits.iter().map(|one| one.latency);
             let ends = [all().min_by(Latency::order), all().max_by(Latency::order)];
             if let [Some(least), Some(most)] = ends {
                 let (least, most) = (shown(least), shown(most));
+                begins_with_etcd = parts.is_empty();
                 parts.push(if least == most {
                     format!("etcd commits in {most} ms")
                 } else {
@@ -89,13 +91,11 @@ impl DistanceCosts {
             return "Everything is in one region.".to_owned();
         }
         let text = parts.join("; ");
-        let mut letters = text.chars();
-        match letters.next() {
-            // `etcd` is lower case at the begin of a sentence, too.
-            Some(first) if !text.starts_with("etcd") => {
-                format!("{}{}.", first.to_uppercase(), letters.as_str())
-            }
-            Some(_) | None => format!("{text}."),
+        // `etcd` is lower case at the beginning of a sentence, too.
+        if begins_with_etcd {
+            format!("{text}.")
+        } else {
+            crate::opening::sentence(&text)
         }
     }
 

@@ -5,6 +5,15 @@ use crate::failures::impact::{EntryPointImpact, ImpactLevel};
 use crate::failures::{LossRow, duration_text, loss_name};
 use crate::recovery::RecoveryTimes;
 
+/// Why a loss has no recovery time.
+#[derive(Clone, Copy)]
+pub(crate) enum NoRecoveryTime {
+    /// The cluster does not recover.
+    Never,
+    /// Nobody can say when it recovers.
+    Unknown,
+}
+
 /// A part of a cluster after a loss.
 struct RecoveringPart {
     /// What is so once it has recovered.
@@ -13,14 +22,14 @@ struct RecoveringPart {
     share: u32,
     /// In seconds; none: it does not recover, or nobody can say when.
     takes: Option<f64>,
-    /// What is said then.
-    otherwise: &'static str,
+    /// Which of the two, and what is said then.
+    otherwise: (NoRecoveryTime, &'static str),
 }
 
 /// Evaluates the objective `asked`, of `limit` seconds, for these losses.
 pub(super) fn recovery_result(asked: &str, limit: f64, rows: &[&LossRow]) -> ObjectiveResult {
     let (takes, given) = longest_recovery(rows);
-    let takes = takes.map(|(seconds, _)| seconds);
+    let takes = takes.ok().map(|(seconds, _)| seconds);
     ObjectiveResult {
         asked: format!("recover within {asked}"),
         met: takes.is_some_and(|takes| takes <= limit),
@@ -30,31 +39,30 @@ pub(super) fn recovery_result(asked: &str, limit: f64, rows: &[&LossRow]) -> Obj
 }
 
 /// The seconds that the slowest part takes after the worst of these losses with their percentile, and the same in
-/// words. None: it does not recover, or nobody can say when.
-pub(crate) fn longest_recovery(rows: &[&LossRow]) -> (Option<(f64, u32)>, String) {
+/// words.
+pub(crate) fn longest_recovery(rows: &[&LossRow]) -> (Result<(f64, u32), NoRecoveryTime>, String) {
     let is_down = |row: &&LossRow| row.impact.level() == ImpactLevel::Down;
     if rows.iter().any(is_down) {
         let given = "after some losses the cluster does not recover automatically";
-        return (None, given.to_owned());
+        return (Err(NoRecoveryTime::Never), given.to_owned());
     }
     let nothing = "the verdict is unknown: the manifest has no API, ingress or workload";
-    let mut slowest: (Option<(f64, u32)>, String) = (None, nothing.to_owned());
+    let mut slowest: (Result<(f64, u32), NoRecoveryTime>, String) =
+        (Err(NoRecoveryTime::Unknown), nothing.to_owned());
     for &row in rows {
         let lost = loss_name(&row.of);
         for part in recovering_parts(row) {
             let Some(takes) = part.takes else {
-                return (
-                    None,
-                    format!("after the loss of {lost}, {}", part.otherwise),
-                );
+                let (reason, text) = part.otherwise;
+                return (Err(reason), format!("after the loss of {lost}, {text}"));
             };
-            if slowest.0.is_none_or(|(known, _)| known < takes) {
+            if slowest.0.ok().is_none_or(|(known, _)| known < takes) {
                 let (takes_text, until, share) = (duration_text(takes), part.until, part.share);
                 let given = format!(
                     "after the loss of {lost}, it takes {takes_text} (p{share}) \
                      until {until}"
                 );
-                slowest = (Some((takes, share)), given);
+                slowest = (Ok((takes, share)), given);
             }
         }
     }
@@ -68,7 +76,10 @@ fn recovering_parts(row: &LossRow) -> Vec<RecoveringPart> {
         until,
         share: 99,
         takes: times.map(|times| times.p99),
-        otherwise: "the verdict is unknown: without Kubernetes, nothing detects lost worker nodes",
+        otherwise: (
+            NoRecoveryTime::Unknown,
+            "the verdict is unknown: without Kubernetes, nothing detects lost worker nodes",
+        ),
     };
     let mut parts = Vec::new();
     if !impact.api.is_empty() {
@@ -95,8 +106,11 @@ fn recovering_parts(row: &LossRow) -> Vec<RecoveringPart> {
             // 9 % of resolvers keep answers longer than their TTL; no design can change that.
             share: 90,
             takes: recovery.names.map(|times| times.p90),
-            otherwise: "DNS keeps returning the failed address: a DNS record has no health check, its \
+            otherwise: (
+                NoRecoveryTime::Never,
+                "DNS keeps returning the failed address: a DNS record has no health check, its \
                  provider does not run health checks, or `quorate run` is also down",
+            ),
         });
     }
     parts

@@ -18,9 +18,7 @@ pub(crate) fn cost_answer(priced: Option<(&DesignPrice, &PlanningData)>) -> Page
         };
     };
     let month = &price.normal;
-    let unknown = month.unknown.iter();
-    let unknown = unknown.map(|it| it.what.split_once(": ").map_or(&*it.what, |(item, _)| item));
-    let unknown: Vec<&str> = unknown.collect();
+    let unknown: Vec<&str> = month.unknown.iter().map(|it| it.name.as_str()).collect();
     let mut details = Vec::new();
     if !unknown.is_empty() {
         let items = count_text(unknown.len(), "item");

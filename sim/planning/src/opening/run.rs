@@ -11,7 +11,7 @@ use quorate_manifest::time::{Span, Time};
 use quorate_manifest::units::Duration;
 use quorate_pages::{ItemLook, PictureRun, PictureSlot, TableCell, Tone};
 use quorate_world::recording::{ClusterFact, RunRecording};
-use quorate_world::timeline::{TimelineNote, TimelineTrack};
+use quorate_world::timeline::{TimelineEvent, TimelineNote, TimelineTrack};
 use std::cmp::Reverse;
 
 /// Groups of users that a run shows: those with the most failed requests.
@@ -233,12 +233,13 @@ fn busiest_second(run: &PictureRun) -> u32 {
 
 /// Without health checks of backends, calls to providers and single steps, which are most of a timeline.
 fn events(notes: &[TimelineNote]) -> Vec<(u32, String)> {
-    let begins =
-        |note: &TimelineNote, words: &[&str]| words.iter().any(|it| note.text.starts_with(it));
     let told = notes.iter().filter(|note| match note.track {
         TimelineTrack::Phase | TimelineTrack::Date | TimelineTrack::Cloud => false,
-        TimelineTrack::Entry => begins(note, &["DNS"]),
-        TimelineTrack::Engine => begins(note, &["BLOCKED", "FAILED", "converged"]),
+        TimelineTrack::Entry => note.event == Some(TimelineEvent::DnsChanged),
+        TimelineTrack::Engine => matches!(
+            note.event,
+            Some(TimelineEvent::Blocked | TimelineEvent::StepFailed | TimelineEvent::Converged)
+        ),
         _ => true,
     });
     let told = told.map(|note| (second(note.at), format!("{}: {}", note.track, note.text)));

@@ -93,11 +93,7 @@ impl MonthlyBill<'_> {
     }
 
     pub(super) fn unknown(&mut self, what: String, fix: String) {
-        self.unknown.insert(UnknownPrice {
-            what,
-            fix,
-            machine_type: None,
-        });
+        self.unknown.insert(UnknownPrice::new(what, fix));
     }
 
     /// Adds all items for pools of these sizes, and the DNS zones.
@@ -160,13 +156,12 @@ impl MonthlyBill<'_> {
                 (Some(_), true) => "spot ",
                 (Some(_), false) => "",
             };
-            self.unknown.insert(UnknownPrice {
-                what: format!("{}{what}", UnknownPrice::MACHINES),
-                fix: format!(
-                    "`{column}` in `machines.csv` with provider {word},{region} machine_type {name}"
-                ),
-                machine_type: Some(format!("{kind_of}{name}{place}")),
-            });
+            let fix = format!(
+                "`{column}` in `machines.csv` with provider {word},{region} machine_type {name}"
+            );
+            let machine_type = format!("{kind_of}{name}{place}");
+            self.unknown
+                .insert(UnknownPrice::machines(&pool.name, &what, machine_type, fix));
         }
         let role = |role| pool.roles.contains(&role);
         let group = if role(Role::ControlPlane) {
@@ -188,6 +183,7 @@ impl MonthlyBill<'_> {
             amount: price.map(|price| price * size),
             currency: known.map(|row| row.currency).or(stated.map(|it| it.1)),
             steps: Vec::new(),
+            purpose: None,
             rows: known.map(MachinePrice::used).into_iter().collect(),
         });
     }
@@ -209,6 +205,7 @@ impl MonthlyBill<'_> {
             amount: price.as_ref().map(|row| row.monthly * quantity),
             currency: price.as_ref().map(|row| row.currency),
             steps: Vec::new(),
+            purpose: None,
             rows: price.iter().map(OtherPrice::used).collect(),
         });
     }

@@ -140,6 +140,7 @@ impl MonthlyBill<'_> {
             }),
             currency: price.map(|row| row.currency),
             steps: Vec::new(),
+            purpose: None,
             rows: price.map(OtherPrice::used).into_iter().collect(),
         });
     }

@@ -79,11 +79,13 @@ pub(crate) fn existing_month(
     for (billed, count) in counts {
         let line = billed.line(count as f64, data);
         if line.amount.is_none() {
-            unknown.insert(UnknownPrice {
-                what: format!("{}{}", UnknownPrice::MACHINES, line.what),
-                fix: billed.fix(),
-                machine_type: Some(line.what.clone()),
-            });
+            let what = &line.what;
+            unknown.insert(UnknownPrice::machines(
+                what,
+                what,
+                what.clone(),
+                billed.fix(),
+            ));
         }
         lines.push(line);
     }
@@ -122,6 +124,7 @@ impl BilledNode<'_> {
             amount: price.map(|it| it * count),
             currency: row.map(|it| it.currency),
             steps: Vec::new(),
+            purpose: None,
             rows: row.iter().map(|it| it.used()).collect(),
         }
     }
@@ -152,10 +155,9 @@ fn other_items(objects: &Objects) -> BTreeSet<UnknownPrice> {
         .filter(|it| it.kind == ServiceType::LoadBalancer)
         .count();
     items.extend((balancers > 0).then(|| count_text(balancers, "load balancer")));
-    let unknown = items.into_iter().map(|what| UnknownPrice {
-        what,
-        fix: "your provider's bill".to_owned(),
-        machine_type: None,
-    });
+    let fix = "your provider's bill";
+    let unknown = items
+        .into_iter()
+        .map(|name| UnknownPrice::new(name, fix.to_owned()));
     unknown.collect()
 }

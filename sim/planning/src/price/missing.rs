@@ -35,7 +35,7 @@ impl MonthPrice {
 
     /// How many machines are behind an item without a price; none if it is something else.
     fn machine_months(&self, item: &UnknownPrice) -> Option<f64> {
-        let what = item.what.strip_prefix(UnknownPrice::MACHINES)?;
+        let what = item.line.as_deref()?;
         let line = self.lines.iter().find(|line| line.what == what)?;
         Some(line.quantity)
     }
@@ -49,8 +49,7 @@ pub(super) fn missing_text<'a>(
     for item in items {
         match &item.machine_type {
             Some(name) => types.insert(name.as_str()),
-            // After a colon it says which figure the manifest lacks.
-            None => others.insert(item.what.split(':').next().unwrap_or_default()),
+            None => others.insert(item.name.as_str()),
         };
     }
     let more = others.len().saturating_sub(OTHERS_NAMED);

@@ -115,7 +115,8 @@ impl TrafficModel<'_> {
     ) -> Option<f64> {
         let Some(writes) = data.writes else {
             flows.unknown(
-                format!("replication of `{}`: how much it writes", workload.name),
+                format!("replication of `{}`", workload.name),
+                "how much it writes",
                 "`data.writes` in the manifest",
             );
             return None;

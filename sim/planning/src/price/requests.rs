@@ -29,8 +29,8 @@ impl TrafficModel<'_> {
             for called in needs.filter_map(|need| all.iter().position(|it| it.is(need))) {
                 let size = all[called].call_size;
                 if size.is_none() {
-                    let what = format!("calls to `{}`: their size", all[called].name);
-                    flows.unknown(what, "`callSize` in the manifest");
+                    let what = format!("calls to `{}`", all[called].name);
+                    flows.unknown(what, "their size", "`callSize` in the manifest");
                 }
                 let bytes = size.map_or([0.0; 2], |it| {
                     [it.request, it.response].map(|it| self.mesh_bytes(it))
@@ -56,8 +56,12 @@ impl TrafficModel<'_> {
             return at_pods;
         };
         if traffic.response.is_none() {
-            let what = format!("traffic of `{}`: the size of its responses", workload.name);
-            flows.unknown(what, "`traffic.response` in the manifest");
+            let what = format!("traffic of `{}`", workload.name);
+            flows.unknown(
+                what,
+                "the size of its responses",
+                "`traffic.response` in the manifest",
+            );
         }
         let size = traffic.response.unwrap_or(Bytes(0));
         let bytes = [0.0, self.mesh_bytes(size)];

@@ -317,7 +317,7 @@ impl DesignPrice {
     fn cautions(&self) -> Vec<String> {
         let mut cautions = Vec::new();
         let mut lines = self.failover.iter().flat_map(|one| &one.month.lines);
-        if lines.any(|line| line.what.starts_with(super::TrafficPurpose::Rebuild.word())) {
+        if lines.any(|line| line.purpose == Some(super::TrafficPurpose::Rebuild)) {
             cautions.push(
                 "The month with a provider outage includes the traffic for rebuilding every lost \
                  replica."

@@ -228,6 +228,7 @@ fn line(way: &TrafficRoute, gb: f64, priced: Option<PricedTraffic>) -> PriceLine
         currency,
         steps,
         rows,
+        purpose: Some(way.purpose),
     }
 }
 
@@ -235,11 +236,10 @@ fn unpriced(way: &TrafficRoute) -> UnknownPrice {
     let kind = crate::data::word(&way.from.kind);
     let region = &way.from.region;
     let to = crate::data::word(&way.to);
-    UnknownPrice {
-        what: format!("traffic from {} ({to})", way.from.name()),
-        fix: format!("a row of `egress.csv` with provider {kind}, from {region}, to {to}"),
-        machine_type: None,
-    }
+    UnknownPrice::new(
+        format!("traffic from {} ({to})", way.from.name()),
+        format!("a row of `egress.csv` with provider {kind}, from {region}, to {to}"),
+    )
 }
 
 /// Discounts for traffic to other providers that the user can ask for.

@@ -101,11 +101,11 @@ impl TrafficVolumes {
         *senders.entry(node.0.to_owned()).or_default() += gb;
     }
 
-    pub(super) fn unknown(&mut self, what: String, fix: &str) {
+    /// Adds traffic without a price, because the manifest lacks a figure about it.
+    pub(super) fn unknown(&mut self, name: String, figure: &str, fix: &str) {
         self.unknown.insert(UnknownPrice {
-            what,
-            fix: fix.to_owned(),
-            machine_type: None,
+            what: format!("{name}: {figure}"),
+            ..UnknownPrice::new(name, fix.to_owned())
         });
     }
 

@@ -67,6 +67,7 @@ mod tests {
             amount: price.map(|price| price * machines),
             currency: price.map(|_| Currency::Eur),
             steps: Vec::new(),
+            purpose: None,
             rows: Vec::new(),
         };
         MonthPrice {

@@ -6,7 +6,7 @@ use crate::availability::minutes_text;
 use crate::design::Design;
 use crate::failures::impact::ImpactLevel;
 use crate::failures::{LossRow, duration_text, loss_name, parts_down, shown_name};
-use crate::objectives::{least_available, longest_recovery};
+use crate::objectives::{NoRecoveryTime, least_available, longest_recovery};
 use crate::opening::{
     NOT_JUDGED, RecordedFailure, SURVIVES, about_steps, about_strips, cost_answer, doubted,
     first_steps, picture_runs, sentence, some_of, step,
@@ -180,11 +180,9 @@ impl PlanningReport {
         let given = self.with_short_names(&given);
         let rto = self.manifest.spec.resilience.rto;
         let (figure, tone) = match (takes, rto) {
-            (None, _) if given.contains("the verdict is unknown") => {
-                (NOT_JUDGED.to_owned(), Tone::Unknown)
-            }
-            (None, _) => ("Does not recover".to_owned(), Tone::Bad),
-            (Some((takes, percentile)), rto) => {
+            (Err(NoRecoveryTime::Unknown), _) => (NOT_JUDGED.to_owned(), Tone::Unknown),
+            (Err(NoRecoveryTime::Never), _) => ("Does not recover".to_owned(), Tone::Bad),
+            (Ok((takes, percentile)), rto) => {
                 let is_met = rto.map(|rto| takes <= rto.0.0 as f64 / 1e9);
                 let tone = is_met.map_or(Tone::Plain, |it| if it { Tone::Good } else { Tone::Bad });
                 (format!("{} (p{percentile})", duration_text(takes)), tone)
@@ -192,7 +190,7 @@ impl PlanningReport {
         };
         let stale = rows.iter().filter_map(|row| row.recovery.names);
         let stale = stale.map(|times| times.p99).reduce(f64::max);
-        let stale = stale.filter(|p99| takes.is_some_and(|(takes, _)| takes < *p99));
+        let stale = stale.filter(|p99| takes.is_ok_and(|(takes, _)| takes < *p99));
         let stale = stale.map(|p99| {
             format!(
                 "DNS failover takes {} at p99, because some resolvers ignore the TTL.",
@@ -223,7 +221,7 @@ impl PlanningReport {
         let seen = failure.recorded.diagnosis.aftermath.as_deref()?;
         let row = self.failures.row_of(lost_domain(design, seen)?)?;
         let worst = match longest_recovery(&[row]) {
-            (Some((takes, _)), _) if takes * 1e3 <= failure.impact.within_ms as f64 => return None,
+            (Ok((takes, _)), _) if takes * 1e3 <= failure.impact.within_ms as f64 => return None,
             _ if row.impact.level() == ImpactLevel::Down => {
                 format!("these stay down: {}", parts_down(&row.impact).join(", "))
             }

@@ -19,7 +19,7 @@ use crate::ids::EndpointId;
 use crate::kernel::draws::{service_time, write_time};
 use crate::kernel::{HashChain, SimQueue};
 use crate::net::{EndpointPlace, NetEndpoint, NetFaultId, SimNet};
-use crate::timeline::{TimelineNote, TimelineTrack};
+use crate::timeline::{TimelineEvent, TimelineNote, TimelineTrack};
 use authorities::{AUTHORITY_LIFE, NodeCas};
 use calendar::Calendar;
 use certificates::{CERTIFICATE_LIFE, SimCertificates};
@@ -224,10 +224,21 @@ impl SharedState {
     /// Adds a line to the timeline, and its text to the hash chain: texts of refusals and of what the
     /// engine holds are part of released trace hashes, and never change.
     pub(crate) fn note(&mut self, track: TimelineTrack, text: impl Into<String>) {
-        if let Some(date) = self.calendar.take_note(self.now()) {
-            self.add_note(TimelineTrack::Date, date);
+        self.note_date();
+        self.add_note(track, text.into(), None);
+    }
+
+    /// The same for an event that verdicts or reports look for. Only the text enters the hash chain.
+    pub(super) fn note_event(&mut self, event: TimelineEvent, text: impl Into<String>) {
+        self.note_date();
+        self.add_note(event.track(), text.into(), Some(event));
+    }
+
+    /// Adds the line of an event, unless it is there already.
+    pub(super) fn note_event_once(&mut self, event: TimelineEvent, text: String) {
+        if self.noted_once.insert(text.clone()) {
+            self.note_event(event, text);
         }
-        self.add_note(track, text.into());
     }
 
     /// Adds a line to the timeline, unless it is there already.
@@ -243,13 +254,20 @@ impl SharedState {
         std::mem::take(&mut self.notes)
     }
 
-    fn add_note(&mut self, track: TimelineTrack, text: String) {
+    fn note_date(&mut self) {
+        if let Some(date) = self.calendar.take_note(self.now()) {
+            self.add_note(TimelineTrack::Date, date, None);
+        }
+    }
+
+    fn add_note(&mut self, track: TimelineTrack, text: String, event: Option<TimelineEvent>) {
         self.chain
             .add(quorate_model::random::hash_name(&text), self.now().0);
         self.notes.push(TimelineNote {
             at: self.now(),
             track,
             text,
+            event,
         });
     }
 

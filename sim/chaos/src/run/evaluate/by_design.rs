@@ -4,7 +4,7 @@
 //! by whether a write from outside could have succeeded.
 
 use super::without_value;
-use crate::outcome::{ExpectationOutcome, MeasureUnit, Verdict};
+use crate::outcome::{ExpectationOutcome, MeasureUnit, OutcomeKind, Verdict};
 use crate::run::evidence::{ClientEvidence, PlayedPhase, RunEvidence};
 use crate::scenario::Scenario;
 use quorate_manifest::time::{Span, Time};
@@ -54,6 +54,7 @@ fn outcome(
         detail,
         value: Some(longest.as_ms()),
         unit: MeasureUnit::Ms,
+        kind: OutcomeKind::Other,
     }
 }
 

@@ -1,7 +1,7 @@
 //! Phases that end as soon as what they wait for holds: a run fails if one of them needs all its time.
 
 use super::without_value;
-use crate::outcome::{ExpectationOutcome, MeasureUnit, Verdict};
+use crate::outcome::{ExpectationOutcome, MeasureUnit, OutcomeKind, Verdict};
 use crate::run::evidence::{PlayedPhase, RunEvidence};
 use crate::scenario::{PhaseGoal, Scenario, ScenarioPhase};
 
@@ -14,13 +14,9 @@ pub(super) fn phase_goals(
     played.filter_map(|(phase, played)| Some(outcome(phase, phase.until?, played)))
 }
 
-/// The phase that an outcome belongs to.
-pub(super) fn phase_of<'a>(
-    outcome: &ExpectationOutcome,
-    scenario: &'a Scenario,
-) -> Option<&'a ScenarioPhase> {
-    let mut phases = scenario.phases.iter();
-    phases.find(|phase| {
+/// The index of the phase that an outcome belongs to.
+pub(in crate::run) fn phase_of(outcome: &ExpectationOutcome, scenario: &Scenario) -> Option<usize> {
+    scenario.phases.iter().position(|phase| {
         phase
             .until
             .is_some_and(|goal| name(phase, goal) == outcome.name)
@@ -44,10 +40,14 @@ fn outcome(phase: &ScenarioPhase, goal: PhaseGoal, played: &PlayedPhase) -> Expe
         return without_value(name, Verdict::Skipped, reason);
     }
     let took = played.to.since(played.from);
-    let (verdict, detail) = if took < phase.duration.0 {
-        (Verdict::Pass, took.to_string())
+    let (verdict, kind, detail) = if took < phase.duration.0 {
+        (Verdict::Pass, OutcomeKind::Other, took.to_string())
     } else {
-        (Verdict::FailLiveness, "timed out".to_owned())
+        (
+            Verdict::FailLiveness,
+            OutcomeKind::TimedOut,
+            "timed out".to_owned(),
+        )
     };
     ExpectationOutcome {
         name,
@@ -55,6 +55,7 @@ fn outcome(phase: &ScenarioPhase, goal: PhaseGoal, played: &PlayedPhase) -> Expe
         detail,
         value: Some(took.as_ms()),
         unit: MeasureUnit::Ms,
+        kind,
     }
 }
 

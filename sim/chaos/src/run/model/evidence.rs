@@ -8,7 +8,7 @@ use crate::run::evidence::{ClientEvidence, RunEvidence};
 use quorate_manifest::time::Time;
 use quorate_world::database::DatabaseHistory;
 use quorate_world::kube::WorkloadId;
-use quorate_world::timeline::{TimelineNote, TimelineTrack};
+use quorate_world::timeline::{TimelineEvent, TimelineNote};
 use quorate_world::world::{Invariant, InvariantViolation};
 use std::collections::BTreeMap;
 
@@ -180,17 +180,10 @@ impl ModelRun<'_> {
 
 /// Nodes that became Ready or NotReady, as the notes of Kubernetes say.
 fn readiness(notes: &[TimelineNote]) -> Vec<(Time, String, bool)> {
-    let change = |note: &TimelineNote| {
-        let (node, state) = note.text.strip_prefix("node ")?.split_once(' ')?;
-        match state {
-            "Ready" => Some((note.at, node.to_owned(), true)),
-            "NotReady" => Some((note.at, node.to_owned(), false)),
-            _ => None,
-        }
+    let change = |note: &TimelineNote| match &note.event {
+        Some(TimelineEvent::NodeReady(node)) => Some((note.at, node.clone(), true)),
+        Some(TimelineEvent::NodeNotReady(node)) => Some((note.at, node.clone(), false)),
+        _ => None,
     };
-    notes
-        .iter()
-        .filter(|note| note.track == TimelineTrack::Kube)
-        .filter_map(change)
-        .collect()
+    notes.iter().filter_map(change).collect()
 }

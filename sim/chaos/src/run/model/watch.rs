@@ -73,6 +73,7 @@ impl ClusterWatch {
                 at: now,
                 track: TimelineTrack::Kube,
                 text,
+                event: None,
             }));
             workload.find_obstacles(world);
         }

@@ -22,11 +22,9 @@ fn scenario() -> Scenario {
 fn with_outcome(name: &str, (value, unit): (u64, MeasureUnit), verdict: Verdict) -> RunOutcome {
     let facts = RunFacts {
         checks: vec![ExpectationOutcome {
-            name: name.to_owned(),
-            verdict,
-            detail: String::new(),
             value: Some(value),
             unit,
+            ..crate::run::check(name, verdict, String::new())
         }],
         ..RunFacts::default()
     };

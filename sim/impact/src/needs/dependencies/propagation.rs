@@ -194,7 +194,7 @@ impl<'g> Spread<'g> {
             host: vertex.subject.clone(),
             verdict: verdict(origin, vertex.rto),
             is_inferred: !is_certain,
-            is_partial: origin.what == Hit::LOSES_REQUESTS
+            is_partial: origin.is_partial
                 || backends.iter().any(|it| !self.down.contains_key(&it.to))
                     && !others.iter().any(|it| self.down.contains_key(&it.to)),
             back_after_seconds: origin.back_after_seconds,

@@ -1,7 +1,7 @@
 //! Notices of the engine: how far it is, and lines of the timeline.
 
 use super::SimDriver;
-use crate::timeline::TimelineTrack;
+use crate::timeline::{TimelineEvent, TimelineTrack};
 use crate::world::shared::SharedState;
 use quorate_model::call::{ErrorClass, Verb};
 use quorate_reconcile::seam::Notice;
@@ -17,7 +17,7 @@ impl SimDriver {
         });
         if is_right && self.converged_at.is_none() {
             self.converged_at = Some(shared.now());
-            shared.note(TimelineTrack::Engine, "converged: nothing to do");
+            shared.note_event(TimelineEvent::Converged, "converged: nothing to do");
         }
     }
 
@@ -59,7 +59,7 @@ impl SimDriver {
                 let text = format!("{}: {error}", short_text(step));
                 self.waits
                     .step_waits(now, step, format!("Quorate fails to {text}"));
-                shared.note(TimelineTrack::Engine, format!("FAILED {text}"));
+                shared.note_event(TimelineEvent::StepFailed, format!("FAILED {text}"));
             }
             Notice::Waiting { step, reason, .. } => {
                 // The amount that is left follows the semicolon, and changes with every answer.
@@ -158,7 +158,7 @@ fn note_plan(shared: &mut SharedState, steps: u32, held: &[String]) -> Vec<Strin
             [one] => one.clone(),
             many => format!("{} and {} more", many[0], many.len() - 1),
         };
-        shared.note_once(TimelineTrack::Engine, format!("BLOCKED {who}: {reason}"));
+        shared.note_event_once(TimelineEvent::Blocked, format!("BLOCKED {who}: {reason}"));
         let is_shared = who.starts_with("network.") || who.starts_with("firewall.");
         let sentences = if is_shared {
             &mut consequences

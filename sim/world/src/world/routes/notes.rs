@@ -5,7 +5,7 @@ use crate::etcd::EtcdNote;
 use crate::ids::{EndpointId, ListenerId, RecordId};
 use crate::kube::KubeNote;
 use crate::storage::VolumeId;
-use crate::timeline::{TimelineNote, TimelineTrack};
+use crate::timeline::{TimelineEvent, TimelineNote, TimelineTrack};
 use crate::traffic::TrafficNote;
 use crate::world::SimWorld;
 use crate::world::events::WorldEvent;
@@ -93,14 +93,14 @@ impl SimWorld {
         let role = |role: ListenerId| self.roles.name(role);
         let record = |record: RecordId| self.names.name(record);
         let (track, text) = match note {
-            TrafficNote::AddressLeft { record: r, machine } => (
-                TimelineTrack::Entry,
-                format!("DNS removes {} from {}", label(machine), record(r)),
-            ),
-            TrafficNote::AddressEntered { record: r, machine } => (
-                TimelineTrack::Entry,
-                format!("DNS adds {} to {}", label(machine), record(r)),
-            ),
+            TrafficNote::AddressLeft { record: r, machine } => {
+                let text = format!("DNS removes {} from {}", label(machine), record(r));
+                return self.shared.note_event(TimelineEvent::DnsChanged, text);
+            }
+            TrafficNote::AddressEntered { record: r, machine } => {
+                let text = format!("DNS adds {} to {}", label(machine), record(r));
+                return self.shared.note_event(TimelineEvent::DnsChanged, text);
+            }
             TrafficNote::AllAddressesUnhealthy { record: r } => (
                 TimelineTrack::Entry,
                 format!(
@@ -164,9 +164,14 @@ impl SimWorld {
         match note {
             KubeNote::Node { machine, ready } => {
                 self.wake_failover();
-                let how = if ready { "Ready" } else { "NotReady" };
-                let text = format!("node {} {how}", self.shared.label(machine));
-                self.shared.note(TimelineTrack::Kube, text);
+                let node = self.shared.label(machine);
+                let (event, how) = if ready {
+                    (TimelineEvent::NodeReady(node.to_owned()), "Ready")
+                } else {
+                    (TimelineEvent::NodeNotReady(node.to_owned()), "NotReady")
+                };
+                let text = format!("node {node} {how}");
+                self.shared.note_event(event, text);
             }
             KubeNote::Exited {
                 component, machine, ..
