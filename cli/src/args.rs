@@ -1,13 +1,16 @@
 //! The command line: the arguments and help texts of all commands. Nothing is executed here.
 //!
 //! Each file under `args/` has the arguments of related commands. Released names must keep working:
-//! a test compares the command line with `released.txt`.
+//! a test compares the command line with `released.txt`. A flag means the same in every command
+//! (`consistency.rs`), and its earlier names are hidden aliases.
 
 mod chaos;
 #[cfg(feature = "live")]
 mod cluster;
 #[cfg(feature = "live")]
 mod command_text;
+#[cfg(all(test, feature = "live", feature = "reports"))]
+mod consistency;
 #[cfg(feature = "reports")]
 mod data;
 mod default_manifest;
@@ -38,6 +41,7 @@ mod recover;
 #[cfg(feature = "reports")]
 mod report;
 mod search;
+mod short_help;
 #[cfg(feature = "live")]
 mod sim;
 #[cfg(feature = "live")]
@@ -102,6 +106,7 @@ pub(crate) use recover::RecoverArgs;
 #[cfg(feature = "reports")]
 pub(crate) use report::ReportArgs;
 pub(crate) use search::{SHRUNK_FOLDER, SearchArgs, ShardArgs};
+pub(crate) use short_help::help_for;
 #[cfg(feature = "live")]
 pub(crate) use sim::{FakeCloudVendor, SimCommand, SimServeArgs};
 #[cfg(feature = "live")]
@@ -205,7 +210,7 @@ pub(crate) enum Command {
     Chaos(Box<ChaosArgs>),
     /// Replay one simulated run, or the decisions of real runs, and print each event
     ///
-    /// With `--journal`, a run that another release of Quorate decided differently is listed and
+    /// With `--state`, a run that another release of Quorate decided differently is listed and
     /// skipped. The state keeps the observations of the last 50 runs, up to 32 MB.
     #[command(after_help = CHAOS_CODES)]
     Replay(ReplayArgs),
@@ -248,14 +253,14 @@ mod tests {
         for line in [
             "chaos a --corpus seeds --seeds 2",
             "chaos a --merge --corpus seeds",
-            "chaos a --shards 3 --json all.json",
-            "chaos a --kubernetes image --md summary.md",
+            "chaos a --shards 3 --json-file all.json",
+            "chaos a --job-image image --md summary.md",
             "chaos a --merge --md summary.md --base before.yaml",
             "chaos a --write scenarios --base before.yaml",
             "chaos a --update-baseline",
             "chaos a --baseline b --reason c",
             "chaos a --update-baseline --swarm 3",
-            "replay --journal state --swarm 1.2",
+            "replay --state state --swarm-seed 1.2",
         ] {
             let words = ["quorate"].into_iter().chain(line.split(' '));
             assert!(CommandLine::try_parse_from(words).is_err(), "{line}");

@@ -49,7 +49,7 @@ fn judge(args: &ChaosArgs, source: &Source) -> Result<Exit, Exit> {
         ("--shrink", search.shrink.is_some()),
         ("--shard", shards.shard.is_some()),
         ("--merge", shards.merge),
-        ("--kubernetes", shards.kubernetes.is_some()),
+        ("--job-image", shards.kubernetes.is_some()),
     ])?;
     let seeds = args
         .seed

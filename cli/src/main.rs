@@ -51,7 +51,7 @@ mod render;
 mod replay;
 #[cfg(feature = "reports")]
 mod report;
-mod review;
+mod sarif;
 mod scenario_world;
 mod schema;
 mod shell_files;
@@ -91,7 +91,7 @@ fn parse(words: &[OsString]) -> Result<ArgMatches, Exit> {
     let parsed = CommandLine::command().try_get_matches_from(words);
     parsed.or_else(|error| match error.kind() {
         ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
-            let help = args::documented().try_get_matches_from(words).err();
+            let help = args::help_for(words).try_get_matches_from(words).err();
             Err(print_usage_error(&help.unwrap_or(error)))
         }
         ErrorKind::MissingRequiredArgument => match args::with_default_manifest(words) {
@@ -135,6 +135,10 @@ fn run(matches: &ArgMatches) -> Exit {
         Command::Explain(args) => explain::run(&args),
         Command::Render(args) => render::run(&args),
         Command::Schema(args) => schema::run(&args),
+        #[cfg(feature = "live")]
+        Command::Plan(args) if args.observed.is_none() && !args.offline => {
+            plan::run_with(&args, live::plan::from_world)
+        }
         Command::Plan(args) => plan::run(&args),
         #[cfg(feature = "live")]
         Command::Live(command) => live::run(&command),

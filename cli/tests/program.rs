@@ -192,7 +192,7 @@ fn systemd_unit_quotes_its_command_line() {
         &[
             "run",
             "--interval=7",
-            "--patience=60",
+            "--repair-timeout=60",
             "--listen=127.0.0.1:1",
             "--state=s",
             "--agent=a b",
@@ -206,7 +206,7 @@ fn systemd_unit_quotes_its_command_line() {
             "--listen=[2001:db8::1]:53",
             "--config=zones.json",
             "--status=10.0.0.1:9853",
-            "--workers=2",
+            "--threads=2",
             "--json",
         ],
         &[

@@ -133,7 +133,7 @@ fn run_of_a_search_can_be_replayed() {
     let run = &report["runs"][1];
     let replay = run["replay"].as_str().unwrap();
     let words: Vec<&str> = replay.split(' ').skip(1).collect();
-    assert_eq!(words[..3], ["replay", "machines.yaml", "--swarm"]);
+    assert_eq!(words[..3], ["replay", "machines.yaml", "--swarm-seed"]);
     let replayed = quorate(folder.path(), &words);
     let hash = run["trace_hash"].as_str().unwrap();
     assert!(out(&replayed).contains(hash), "{replayed:?}");

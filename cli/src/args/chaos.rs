@@ -54,7 +54,7 @@ pub(crate) struct ChaosArgs {
     #[arg(long, value_name = "NAME")]
     pub(crate) cluster: Option<String>,
     /// Simulate everything (`model`), or run the real name server in a simulated network (`wire`)
-    #[arg(long, visible_alias = "rung", value_enum, default_value = "model")]
+    #[arg(long, alias = "rung", value_enum, default_value = "model")]
     pub(crate) world: ScenarioWorld,
     /// Run seeds 1 to N [default: as in the scenario; for a manifest, as needed]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
@@ -69,7 +69,7 @@ pub(crate) struct ChaosArgs {
     #[arg(long, value_name = "DIR")]
     pub(crate) data: Option<PathBuf>,
     /// Write a report of every run as JSON; `-` writes to stdout
-    #[arg(long, value_name = "FILE")]
+    #[arg(long = "json-file", alias = "json", value_name = "FILE")]
     pub(crate) json: Option<PathBuf>,
     /// Write a JUnit report; `-` writes to stdout
     #[arg(long, value_name = "FILE")]
@@ -126,7 +126,8 @@ pub(crate) struct ReplayArgs {
     pub(crate) seed: Option<u64>,
     /// The seed of a search run, as printed by `quorate chaos --swarm`
     #[arg(
-        long,
+        long = "swarm-seed",
+        alias = "swarm",
         value_name = "SEED",
         requires = "file",
         conflicts_with_all = ["seed", "failure", "world", "journal"]
@@ -139,10 +140,10 @@ pub(crate) struct ReplayArgs {
     #[arg(long, value_name = "NAME", requires = "file")]
     pub(crate) cluster: Option<String>,
     /// The value of `--world` in the `quorate chaos` run
-    #[arg(long, visible_alias = "rung", value_enum, default_value = "model")]
+    #[arg(long, alias = "rung", value_enum, default_value = "model")]
     pub(crate) world: ScenarioWorld,
     /// Replay the decisions of the real runs in this state directory, and report any differences
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["file", "seed"])]
+    #[arg(long = "state", alias = "journal", value_name = "DIR", conflicts_with_all = ["file", "seed"])]
     pub(crate) journal: Option<PathBuf>,
     /// Use round-trip times from DIR/rtt.csv, written by `quorate measure rtt`
     #[arg(long, value_name = "DIR", requires = "file")]

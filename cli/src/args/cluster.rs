@@ -12,7 +12,7 @@ pub(crate) struct ApplyArgs {
     #[command(flatten)]
     pub(crate) wanted: ClusterArgs,
     /// Do not ask for confirmation
-    #[arg(long)]
+    #[arg(long, short)]
     pub(crate) yes: bool,
     /// Apply only this plan, saved with `quorate plan --json`; stop if the cluster has changed
     /// since then
@@ -59,16 +59,16 @@ pub(crate) struct RunArgs {
     pub(crate) interval: u64,
     /// Replace a provisioned machine that is unreachable for this many seconds; it
     /// is restarted after half that time
-    #[arg(long = "repair-timeout", visible_alias = "patience", value_name = "SECONDS",
+    #[arg(long = "repair-timeout", alias = "patience", value_name = "SECONDS",
           default_value_t = quorate_manifest::manifest::DEFAULT_REPAIR_TIMEOUT_S,
           value_parser = clap::value_parser!(u64).range(30..=604_800))]
     pub(crate) patience: u64,
     /// Seconds of notice before applying a manifest change that removes machines or DNS records
-    #[arg(long = "removal-delay", visible_alias = "notice", value_name = "SECONDS", default_value_t = DEFAULT_NOTICE_S,
+    #[arg(long = "removal-delay", alias = "notice", value_name = "SECONDS", default_value_t = DEFAULT_NOTICE_S,
           value_parser = clap::value_parser!(u64).range(0..=604_800))]
     pub(crate) notice: u64,
     /// Address on which to serve /metrics, /healthz and /readyz; port 0 picks a free port
-    #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:9466")]
+    #[arg(long, value_name = "ADDR:PORT", default_value = "127.0.0.1:9466")]
     pub(crate) listen: SocketAddr,
     /// Print a systemd unit for this command line and exit
     #[arg(long)]
@@ -80,7 +80,7 @@ pub(crate) struct KubeconfigArgs {
     #[command(flatten)]
     pub(crate) wanted: ClusterArgs,
     /// Write the kubeconfig to this file, which only you can read
-    #[arg(long, value_name = "FILE")]
+    #[arg(long = "out", alias = "to", value_name = "FILE")]
     pub(crate) to: Option<PathBuf>,
     /// Issue a client certificate for this user instead of printing the admin kubeconfig
     #[arg(long, value_name = "NAME")]
@@ -104,7 +104,7 @@ pub(crate) struct DestroyArgs {
     #[arg(long, value_name = "NAME")]
     pub(crate) cluster: Option<String>,
     /// Do not ask for confirmation
-    #[arg(long)]
+    #[arg(long, short)]
     pub(crate) yes: bool,
     #[command(flatten)]
     pub(crate) consent: ConsentArgs,

@@ -39,7 +39,7 @@ pub(crate) struct DataRefreshArgs {
     #[arg(long, value_name = "DIR", default_value = "quorate-data")]
     pub(crate) data: PathBuf,
     /// Do not ask for confirmation
-    #[arg(long)]
+    #[arg(long, short)]
     pub(crate) yes: bool,
 }
 
@@ -84,7 +84,7 @@ pub(crate) struct DataUpdateArgs {
     #[arg(long, value_name = "DIR")]
     pub(crate) data: PathBuf,
     /// Do not ask for confirmation
-    #[arg(long)]
+    #[arg(long, short)]
     pub(crate) yes: bool,
 }
 

@@ -38,8 +38,9 @@ pub(crate) struct DnsServeArgs {
     /// Address on which to serve the status of zones, health checks and metrics over HTTP
     #[arg(long, value_name = "ADDR:PORT")]
     pub(crate) status: Option<SocketAddr>,
-    /// Number of UDP workers for each address [default: the number of CPUs]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256))]
+    /// Number of threads that can answer UDP queries on each address [default: the number of CPUs]
+    #[arg(long = "threads", alias = "workers", value_name = "N",
+          value_parser = clap::value_parser!(u16).range(1..=256))]
     pub(crate) workers: Option<u16>,
     /// Print events as JSON, one per line
     #[arg(long)]

@@ -23,11 +23,7 @@ pub(crate) struct DrillArgs {
     #[arg(long, value_enum, default_value = "lab")]
     pub(crate) on: DrillPermission,
     /// File with the IDs of additional machines that faults may target, one per line
-    #[arg(
-        long = "allow-machines",
-        visible_alias = "yes-i-mean",
-        value_name = "FILE"
-    )]
+    #[arg(long = "allow-machines", alias = "yes-i-mean", value_name = "FILE")]
     pub(crate) yes_i_mean: Option<PathBuf>,
     /// The admin kubeconfig, with a client certificate
     #[arg(long, value_name = "FILE")]
@@ -50,7 +46,7 @@ pub(crate) struct DrillArgs {
           value_parser = clap::value_parser!(u64).range(0..=1_000_000))]
     pub(crate) predict: u64,
     /// Seconds to measure clients before the first fault
-    #[arg(long = "baseline", visible_alias = "settle", value_name = "SECONDS", default_value_t = 10,
+    #[arg(long, alias = "baseline", value_name = "SECONDS", default_value_t = 10,
           value_parser = clap::value_parser!(u64).range(1..=3_600))]
     pub(crate) settle: u64,
     /// Process ID of a Quorate name server on this host, for the `dns.outage` fault; can be
@@ -61,7 +57,7 @@ pub(crate) struct DrillArgs {
     #[arg(long)]
     pub(crate) undo: bool,
     /// Write a report as JSON, with predicted and measured times
-    #[arg(long, value_name = "FILE")]
+    #[arg(long = "json-file", alias = "json", value_name = "FILE")]
     pub(crate) json: Option<PathBuf>,
     /// Write a JUnit report
     #[arg(long, value_name = "FILE")]

@@ -24,13 +24,18 @@ pub(crate) struct EtcdSnapshotArgs {
     #[command(flatten)]
     pub(crate) wanted: ClusterArgs,
     /// The snapshot directory [default: `snapshots` in the state directory]
-    #[arg(long, value_name = "DIR")]
+    #[arg(long = "dir", alias = "to", value_name = "DIR")]
     pub(crate) to: Option<PathBuf>,
     /// Number of snapshots of this cluster to keep there [default: the number in the manifest]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) keep: Option<u16>,
-    /// Also store an encrypted backup in this bucket [default: the bucket in the manifest]
-    #[arg(long, value_name = "s3://BUCKET/PREFIX", requires = "recipient")]
+    /// Also store an encrypted backup at `s3://BUCKET/PREFIX` [default: the bucket in the manifest]
+    #[arg(
+        long = "bucket",
+        alias = "backup",
+        value_name = "URL",
+        requires = "recipient"
+    )]
     pub(crate) backup: Option<String>,
     /// An age public key (`age1...`) to encrypt the backup for; can be repeated
     #[arg(long, value_name = "KEY", requires = "backup")]
@@ -42,7 +47,7 @@ pub(crate) struct EtcdSnapshotsArgs {
     #[command(flatten)]
     pub(crate) wanted: ClusterArgs,
     /// The snapshot directory [default: `snapshots` in the state directory]
-    #[arg(long, value_name = "DIR")]
+    #[arg(long = "dir", alias = "from", value_name = "DIR")]
     pub(crate) from: Option<PathBuf>,
     /// Print the list as JSON
     #[arg(long)]
@@ -63,13 +68,13 @@ pub(crate) struct EtcdRestoreArgs {
     /// one]
     #[arg(
         long = "first-node",
-        visible_alias = "onto",
+        alias = "onto",
         value_name = "MACHINE",
         conflicts_with = "survivor"
     )]
     pub(crate) onto: Option<String>,
     /// An unreachable control plane node that will never return with its old data; can be repeated
-    #[arg(long = "lost-node", visible_alias = "gone", value_name = "MACHINE")]
+    #[arg(long = "lost-node", alias = "gone", value_name = "MACHINE")]
     pub(crate) gone: Vec<String>,
     /// Restore even if the cluster has quorum; with --snapshot, everything written since that snapshot is lost
     #[arg(long)]
@@ -79,7 +84,7 @@ pub(crate) struct EtcdRestoreArgs {
     #[arg(long, value_name = "FILE")]
     pub(crate) encryption_keys: Option<PathBuf>,
     /// Do not ask for confirmation
-    #[arg(long)]
+    #[arg(long, short)]
     pub(crate) yes: bool,
     /// Stop after the first control plane node is restored; `quorate apply` adds the others later
     #[arg(long)]

@@ -56,7 +56,7 @@ const FLAGS: [(&str, &str, &str); 20] = [
     ),
     ("chaos", "Runs", "failure world seeds seed jobs"),
     ("chaos", "Advice", "advice write-advice provider"),
-    ("chaos", "Reports", "json junit html md base sarif"),
+    ("chaos", "Reports", "json-file junit html md base sarif"),
     (
         "chaos",
         "Checks in CI",
@@ -65,7 +65,7 @@ const FLAGS: [(&str, &str, &str); 20] = [
     ("chaos", "Existing clusters", EXISTING),
     ("chaos", "Objectives for existing clusters", OBJECTIVES),
     ("chaos", "Random search", "swarm corpus shrink"),
-    ("chaos", "Sharding", "shard merge kubernetes shards"),
+    ("chaos", "Sharding", "shard merge job-image shards"),
     (
         "report",
         "Changes",
@@ -73,11 +73,25 @@ const FLAGS: [(&str, &str, &str); 20] = [
     ),
     ("report", "Exit plans", "move copy-rate overlap"),
     ("report", "Advice", "advice write-advice provider"),
-    ("report", "Output", "full section html md json csv"),
+    ("report", "Output", "full section html md json-file csv-dir"),
     ("report", "Existing clusters", EXISTING),
     ("report", "Objectives for existing clusters", OBJECTIVES),
     ("drill", "Targets", "on allow-machines dns-pid"),
-    ("drill", "Reports", "json junit html"),
+    ("drill", "Reports", "json-file junit html"),
+];
+
+/// Commands that accept `--agent`, but neither install nor compare agents. Their help omits it.
+const WITHOUT_AGENTS: [&str; 10] = [
+    "kubeconfig",
+    "inventory",
+    "etcd snapshot",
+    "etcd snapshots",
+    "volume backup",
+    "volume backups",
+    "volume restore",
+    "traffic shift",
+    "traffic switchover",
+    "traffic status",
 ];
 
 /// Columns of a command's name, and of its description.
@@ -89,13 +103,25 @@ pub(crate) fn is_command(name: &str) -> bool {
     COMMANDS.iter().any(|(_, names)| lists(names, name))
 }
 
-fn lists(names: &str, name: &str) -> bool {
+pub(super) fn lists(names: &str, name: &str) -> bool {
     names.split(' ').any(|one| one == name)
+}
+
+/// Changes a command and all commands below it. `change` also gets the path of each, such as `etcd snapshot`.
+pub(super) fn map_commands(
+    command: Command,
+    path: &str,
+    change: fn(Command, &str) -> Command,
+) -> Command {
+    change(command, path).mut_subcommands(|inner| {
+        let path = format!("{path} {}", inner.get_name());
+        map_commands(inner, path.trim_start(), change)
+    })
 }
 
 /// The command line as `--help` and man pages describe it.
 pub(crate) fn documented() -> Command {
-    let program = CommandLine::command().mut_subcommands(laid_out);
+    let program = map_commands(CommandLine::command(), "", laid_out);
     // Clap has no headings for commands.
     let mut page = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
     let style = *program.get_styles().get_header();
@@ -116,7 +142,7 @@ pub(crate) fn documented() -> Command {
     program.help_template(page)
 }
 
-fn row(command: &Command) -> String {
+pub(super) fn row(command: &Command) -> String {
     let mut about = command
         .get_about()
         .map(ToString::to_string)
@@ -128,8 +154,7 @@ fn row(command: &Command) -> String {
     format!("  {:NAME_COLUMNS$}{about}\n", command.get_name())
 }
 
-fn laid_out(command: Command) -> Command {
-    let name = command.get_name().to_owned();
+fn laid_out(command: Command, path: &str) -> Command {
     let has_default = default_manifest::applies_to(&command);
     let needs_more = command
         .get_positionals()
@@ -143,17 +168,18 @@ fn laid_out(command: Command) -> Command {
                 .help(format!("{help} [default: {DEFAULT_MANIFEST}]"));
         }
         let flag = arg.get_long().unwrap_or_default();
+        if flag == "agent" && WITHOUT_AGENTS.contains(&path) {
+            return arg.hide(true);
+        }
         let found = FLAGS
             .into_iter()
-            .find(|it| it.0 == name && lists(it.2, flag));
+            .find(|it| it.0 == path && lists(it.2, flag));
         match found {
             Some((_, heading, _)) => arg.help_heading(heading),
             None => arg,
         }
     });
-    command
-        .allow_missing_positional(has_default && needs_more)
-        .mut_subcommands(laid_out)
+    command.allow_missing_positional(has_default && needs_more)
 }
 
 #[cfg(all(test, feature = "live", feature = "reports"))]

@@ -51,7 +51,7 @@ pub(crate) enum SchemaSubject {
     /// The configuration file for `quorate dns serve`
     #[cfg(feature = "live")]
     Dns,
-    /// The output of `quorate report --json`
+    /// The output of `quorate report --json-file`
     #[cfg(feature = "reports")]
     Report,
 }

@@ -133,7 +133,7 @@ pub(crate) enum LiveCommand {
     /// administrator's user entry has the same name in every cluster, so rename it before you merge
     /// kubeconfigs.
     ///
-    /// `--to` replaces an existing kubeconfig only if it looks like one that Quorate wrote, with
+    /// `--out` replaces an existing kubeconfig only if it looks like one that Quorate wrote, with
     /// one cluster and a client certificate.
     ///
     /// Only the certificates and the key are read from a control plane node. Addresses and names
@@ -180,10 +180,10 @@ pub(crate) enum LiveCommand {
 #[derive(Debug, Args)]
 pub(crate) struct StandbyArgs {
     /// The state location, as `s3://BUCKET/PREFIX`; the state contains the last accepted manifest
-    #[arg(long, value_name = "URL")]
+    #[arg(long, value_name = "DIR")]
     pub(crate) state: PathBuf,
     /// Address on which to serve /metrics, /healthz and /readyz; port 0 picks a free port
-    #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:9467")]
+    #[arg(long, value_name = "ADDR:PORT", default_value = "127.0.0.1:9467")]
     pub(crate) listen: SocketAddr,
     /// Test access to the state, the providers and the machines, and exit
     #[arg(long)]

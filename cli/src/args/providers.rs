@@ -31,7 +31,7 @@ pub(crate) struct ProvidersTestArgs {
     #[arg(long)]
     pub(crate) create: bool,
     /// Do not ask for confirmation
-    #[arg(long, requires = "create")]
+    #[arg(long, short, requires = "create")]
     pub(crate) yes: bool,
     /// Write the result of `--create` to this file, for a bug report
     #[arg(

@@ -8,15 +8,20 @@ use std::path::PathBuf;
 pub(crate) struct RecoverArgs {
     #[command(flatten)]
     pub(crate) wanted: ClusterArgs,
-    /// The bucket that contains the etcd backups [default: the bucket in the manifest]
-    #[arg(long, value_name = "s3://BUCKET/PREFIX", requires = "identity")]
+    /// The bucket with the etcd backups, as `s3://BUCKET/PREFIX` [default: the one in the manifest]
+    #[arg(
+        long = "bucket",
+        alias = "from",
+        value_name = "URL",
+        requires = "identity"
+    )]
     pub(crate) from: Option<String>,
     /// The private key file that decrypts the backups, as written by `age-keygen` [default: use the
     /// backups of `spec.volumeBackups`, which needs restic on this computer]
     #[arg(long, value_name = "FILE")]
     pub(crate) identity: Option<PathBuf>,
     /// Name of the backup to restore [default: the newest]
-    #[arg(long, value_name = "NAME")]
+    #[arg(long = "backup", alias = "snapshot", value_name = "BACKUP")]
     pub(crate) snapshot: Option<String>,
     /// The UID of the cluster (16 hexadecimal digits), if the bucket has backups of several
     /// clusters with this name
@@ -27,6 +32,6 @@ pub(crate) struct RecoverArgs {
     #[arg(long, value_name = "FILE")]
     pub(crate) encryption_keys: Option<PathBuf>,
     /// Do not ask for confirmation
-    #[arg(long)]
+    #[arg(long, short)]
     pub(crate) yes: bool,
 }

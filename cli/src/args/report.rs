@@ -60,10 +60,10 @@ pub(crate) struct ReportArgs {
     #[arg(long, value_name = "FILE", requires = "change")]
     pub(crate) comment: Option<PathBuf>,
     /// Write the report as JSON (see `quorate schema report`)
-    #[arg(long, value_name = "FILE")]
+    #[arg(long = "json-file", alias = "json", value_name = "FILE")]
     pub(crate) json: Option<PathBuf>,
     /// Write each table as a CSV file into this directory
-    #[arg(long, value_name = "DIR")]
+    #[arg(long = "csv-dir", alias = "csv", value_name = "DIR")]
     pub(crate) csv: Option<PathBuf>,
     /// The directory with your tables; their rows override the built-in ones
     #[arg(long, value_name = "DIR")]

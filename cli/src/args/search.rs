@@ -57,7 +57,8 @@ pub(crate) struct ShardArgs {
     )]
     pub(crate) merge: bool,
     /// Print a Kubernetes Job that runs the shards with this container image, and exit
-    #[arg(long, value_name = "IMAGE", conflicts_with_all = NOT_IN_JOBS)]
+    #[arg(long = "job-image", alias = "kubernetes", value_name = "IMAGE",
+          conflicts_with_all = NOT_IN_JOBS)]
     pub(crate) kubernetes: Option<String>,
     /// Number of shards in the Kubernetes Job
     #[arg(

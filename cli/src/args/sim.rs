@@ -13,10 +13,10 @@ pub(crate) enum SimCommand {
 #[derive(Debug, Args)]
 pub(crate) struct SimServeArgs {
     /// The cloud provider whose API to simulate
-    #[arg(long, value_enum)]
+    #[arg(long, value_enum, value_name = "TYPE")]
     pub(crate) provider: FakeCloudVendor,
     /// Address to listen on; port 0 picks a free port
-    #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:0")]
+    #[arg(long, value_name = "ADDR:PORT", default_value = "127.0.0.1:0")]
     pub(crate) listen: SocketAddr,
     /// Accept only this API token [default: any token]
     #[arg(long, value_name = "T")]
@@ -38,10 +38,15 @@ pub(crate) struct SimServeArgs {
     pub(crate) landing_zone: bool,
     /// Run a container for each simulated machine through this libvirt URI, such as `lxc:///`;
     /// requires root
-    #[arg(long, value_name = "URI", requires = "image")]
+    #[arg(
+        long = "libvirt",
+        alias = "machines",
+        value_name = "URI",
+        requires = "image"
+    )]
     pub(crate) machines: Option<String>,
-    /// The directory with the root file system for the containers
-    #[arg(long, value_name = "DIR", requires = "machines")]
+    /// The image for the containers: a directory with their root file system
+    #[arg(long, value_name = "IMAGE", requires = "machines")]
     pub(crate) image: Option<PathBuf>,
 }
 

@@ -29,6 +29,11 @@ pub(crate) struct BundleArgs {
     #[command(flatten)]
     pub(crate) wanted: ClusterArgs,
     /// The archive to write
-    #[arg(long, value_name = "ARCHIVE", default_value = "quorate-bundle.tar.gz")]
+    #[arg(
+        long = "out",
+        alias = "to",
+        value_name = "FILE",
+        default_value = "quorate-bundle.tar.gz"
+    )]
     pub(crate) to: PathBuf,
 }

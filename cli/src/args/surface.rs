@@ -2,24 +2,31 @@
 
 use clap::{Arg, ArgAction, Command};
 
-/// A line for each command, option and argument, in the order of the command line.
-pub(super) fn surface(command: &Command) -> Vec<String> {
-    let mut lines = Vec::new();
-    add(command, "", &mut lines);
-    lines
-}
-
-fn add(command: &Command, before: &str, lines: &mut Vec<String>) {
-    let path = format!("{before}{}", command.get_name());
-    lines.push(path.clone());
-    for arg in command.get_arguments() {
-        for name in names(arg) {
-            lines.push(format!("{path} {name}{}", value(arg)));
+/// A command and all commands below it, each with its path, such as `etcd snapshot`.
+pub(super) fn commands(program: &Command) -> Vec<(String, &Command)> {
+    let mut all = vec![(String::new(), program)];
+    for inner in program.get_subcommands() {
+        for (below, command) in commands(inner) {
+            let path = format!("{} {below}", inner.get_name());
+            all.push((path.trim_end().to_owned(), command));
         }
     }
-    for sub in command.get_subcommands() {
-        add(sub, &format!("{path} "), lines);
+    all
+}
+
+/// A line for each command, option and argument, in the order of the command line.
+fn surface(program: &Command) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (path, command) in commands(program) {
+        let path = format!("quorate {path}").trim_end().to_owned();
+        lines.push(path.clone());
+        for arg in command.get_arguments() {
+            for name in names(arg) {
+                lines.push(format!("{path} {name}{}", value(arg)));
+            }
+        }
     }
+    lines
 }
 
 /// All names of an argument, including aliases: a renamed option keeps its old name as an alias.

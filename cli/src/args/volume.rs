@@ -33,10 +33,11 @@ pub(crate) struct VolumeRestoreArgs {
     #[arg(value_name = "NAMESPACE/NAME", value_parser = claim, required = true)]
     pub(crate) claims: Vec<String>,
     /// The ID of the backup, as `quorate volume backups` lists it [default: the newest]
-    #[arg(long, value_name = "ID")]
+    #[arg(long, value_name = "BACKUP")]
     pub(crate) backup: Option<String>,
     /// The name of the new claim [default: NAME-restored]
-    #[arg(long, value_name = "NAME", value_parser = name, conflicts_with = "in_place")]
+    #[arg(long = "name", alias = "to", value_name = "NAME", value_parser = name,
+          conflicts_with = "in_place")]
     pub(crate) to: Option<String>,
     /// Give the data to the existing claim, which no running pod may be using. Its previous
     /// directory is kept
@@ -46,7 +47,7 @@ pub(crate) struct VolumeRestoreArgs {
     #[arg(long, value_name = "NAME")]
     pub(crate) node: Option<String>,
     /// Do not ask for confirmation
-    #[arg(long)]
+    #[arg(long, short)]
     pub(crate) yes: bool,
 }
 

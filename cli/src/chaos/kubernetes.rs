@@ -1,4 +1,4 @@
-//! `quorate chaos --kubernetes IMAGE`: an Indexed Job whose pods each make one shard of the runs. Their logs are
+//! `quorate chaos --job-image IMAGE`: an Indexed Job whose pods each make one shard of the runs. Their logs are
 //! the reports that `--merge` joins.
 
 use crate::args::ChaosArgs;
@@ -208,6 +208,7 @@ fn arguments(args: &ChaosArgs) -> Vec<String> {
     // Kubernetes replaces variables in arguments, and a name may look like one.
     let mut line: Vec<String> = line.iter().map(|word| word.replace("$(", "$$(")).collect();
     let shard = format!("--shard=$(JOB_COMPLETION_INDEX)/{}", args.shards.shards);
+    // The image may have an earlier release, which does not know `--json-file`.
     line.extend([shard, "--json=-".to_owned(), "--no-progress".to_owned()]);
     line
 }
@@ -220,7 +221,7 @@ mod tests {
 
     #[test]
     fn job_has_every_file_where_the_command_looks_for_it() {
-        let args = args("quorate chaos ci/a.yaml --seeds 9 --kubernetes quorate:1 --shards 4");
+        let args = args("quorate chaos ci/a.yaml --seeds 9 --job-image quorate:1 --shards 4");
         let file = |name: &str, text: &str| (name.to_owned(), text.as_bytes().to_vec());
         let files = [
             file("ci/a.yaml", "kind: Scenario\nmanifest: ../shop.yaml\n"),
@@ -263,7 +264,7 @@ mod tests {
 
     #[test]
     fn files_elsewhere_are_refused() {
-        let args = args("quorate chaos a.yaml --kubernetes quorate:1");
+        let args = args("quorate chaos a.yaml --job-image quorate:1");
         for elsewhere in ["../shop.yaml", "/etc/shop.yaml", "a/../../shop.yaml"] {
             let refused = job(&args, "quorate:1", &[(elsewhere.to_owned(), Vec::new())]);
             assert!(matches!(refused, Err(JobError::OutsideFolder(_))));

@@ -63,7 +63,7 @@ fn print_unit(args: &DnsServeArgs) -> Exit {
     ns.iter().for_each(|name| add("ns", name.clone()));
     rate.iter().for_each(|rate| add("rate", rate.to_string()));
     status.iter().for_each(|at| add("status", at.to_string()));
-    workers.iter().for_each(|n| add("workers", n.to_string()));
+    workers.iter().for_each(|n| add("threads", n.to_string()));
     words.extend(json.then(|| "--json".to_owned()));
     let service = "Restart=on-failure\n\
          # Wait longer after each failure (before systemd 254: always one second).\n\

@@ -1,4 +1,4 @@
-//! `quorate replay --journal`: gives a new engine the inputs of past runs, and compares its
+//! `quorate replay --state`: gives a new engine the inputs of past runs, and compares its
 //! decisions.
 
 use crate::exit::Exit;

@@ -18,7 +18,7 @@ use tokio::runtime::Builder;
 pub(crate) fn run(args: &SimServeArgs) -> Exit {
     if cfg!(not(target_os = "linux")) && args.machines.is_some() {
         terminal::error(
-            "`--machines` needs Linux. Omit it and `--image` to simulate only the cloud's API.",
+            "`--libvirt` needs Linux. Omit it and `--image` to simulate only the cloud's API.",
         );
         return Exit::Failed;
     }

@@ -69,7 +69,7 @@ fn list(args: &VolumeBackupsArgs) -> Result<(), Exit> {
 fn restore(args: &VolumeRestoreArgs) -> Result<(), Exit> {
     if args.claims.len() > 1 && (args.to.is_some() || args.backup.is_some()) {
         return Err(refuse(
-            "`--to` and `--backup` apply to one claim: restore the claims separately",
+            "`--name` and `--backup` apply to one claim: restore the claims separately",
         ));
     }
     let context = read_context(&args.wanted)?;

@@ -37,9 +37,6 @@ impl Flag {
             };
             description += &values(arg);
         }
-        for alias in arg.get_visible_aliases().unwrap_or_default() {
-            description += &format!(" [alias: `--{alias}`]");
-        }
         let name = format!("`{}`", name.trim());
         Self { name, description }
     }

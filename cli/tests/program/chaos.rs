@@ -94,7 +94,7 @@ expect:
     let report: serde_json::Value = serde_json::from_slice(&ran.stdout).unwrap();
     let run = &report["runs"][0];
     let again = run["replay"].as_str().unwrap();
-    assert!(again.ends_with("--seed 1 --rung wire"), "{again}");
+    assert!(again.ends_with("--seed 1 --world wire"), "{again}");
     let verdicts: Vec<_> = run["expectations"].as_array().unwrap().iter().collect();
     assert_eq!(verdicts[0]["verdict"], "pass", "{report:#}");
     assert_eq!(verdicts[1]["verdict"], "skipped", "{report:#}");

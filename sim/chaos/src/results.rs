@@ -149,11 +149,11 @@ impl ScenarioRuns {
         let parameter = |wanted: &str| parameters.iter().find(|(name, _)| name == wanted);
         let mut command = format!("quorate replay {}", shell_word(&self.file));
         match parameter("swarm") {
-            Some((_, swarm)) => command.push_str(&format!(" --swarm {}", shell_word(swarm))),
+            Some((_, swarm)) => command.push_str(&format!(" --swarm-seed {}", shell_word(swarm))),
             None => command.push_str(&format!(" --seed {seed}")),
         }
         if let Some((_, rung)) = parameter("rung") {
-            command.push_str(&format!(" --rung {}", shell_word(rung)));
+            command.push_str(&format!(" --world {}", shell_word(rung)));
         }
         if self.demand.is_some() {
             command.push_str(&format!(" --failure {}", shell_word(&self.scenario)));

@@ -8,7 +8,7 @@ use crate::report::PlanningReport;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// The output of `quorate report --json`.
+/// The output of `quorate report --json-file`.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 #[schemars(rename = "Document")]
 pub struct ReportDocument {

@@ -26,8 +26,8 @@ pub(super) fn print(args: &RunArgs) -> Exit {
         "run".to_owned(),
         systemd_unit::absolute(file),
         format!("--interval={interval}"),
-        format!("--patience={patience}"),
-        format!("--notice={notice}"),
+        format!("--repair-timeout={patience}"),
+        format!("--removal-delay={notice}"),
         format!("--listen={listen}"),
     ];
     for (option, path) in [("state", state), ("agent", agent), ("data", data)] {

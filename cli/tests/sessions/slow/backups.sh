@@ -31,6 +31,6 @@ advised 'quorate etcd restore' shop.yaml 'shop.yaml --no-join --yes'
 [ -e machines/shop_own_1/running ]
 rm machines/shop_own_1/running
 advised 'quorate destroy' shop.yaml 'shop.yaml --yes'
-refused '--from s3://' recover without-backup.yaml
-refused 'will be recreated from the snapshot' "${last[@]}" --from "$(bucket backups)"
+refused '--bucket s3://' recover without-backup.yaml
+refused 'will be recreated from the snapshot' "${last[@]}" --bucket "$(bucket backups)"
 refused 'will be recreated from the snapshot' recover shop.yaml

@@ -158,7 +158,7 @@ mod tests {
 
         Failures
           fail (liveness): leaderless at most 10s: 2 runs
-            quorate replay shop.yaml --swarm 1.2
+            quorate replay shop.yaml --swarm-seed 1.2
 
         Not tested, because no run reached these situations
           etcd loses its leader in the middle of a membership change

@@ -95,7 +95,7 @@ fn fold(section: &mut PageSection) {
 fn cut_note(most: usize, all: usize) -> Option<PageBlock> {
     (all > most).then(|| {
         PageBlock::Text(format!(
-            "These are the first {most} of {all}. Use `--full` or `--json` for all."
+            "These are the first {most} of {all}. Use `--full` or `--json-file` for all."
         ))
     })
 }

@@ -20,7 +20,7 @@ pub(super) enum BackupChoiceError {
     NoBackups(String),
     #[error("there is no backup {wanted}; available backups: {}", .names.join(", "))]
     UnknownName { wanted: String, names: Vec<String> },
-    #[error("{doubt}: choose one with `--uid UID` or `--snapshot NAME`. The bucket has {}", clusters(.all, *known))]
+    #[error("{doubt}: choose one with `--uid UID` or `--backup NAME`. The bucket has {}", clusters(.all, *known))]
     Unclear {
         doubt: BackupDoubt,
         all: Vec<StoredBackup>,

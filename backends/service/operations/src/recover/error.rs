@@ -22,7 +22,7 @@ pub(super) enum RecoverError {
     Restore(#[from] RestoreError),
     #[error("{0}: {1}")]
     File(PathBuf, #[source] io::Error),
-    #[error("specify the backup bucket with `--from s3://BUCKET/PREFIX`")]
+    #[error("specify the backup bucket with `--bucket s3://BUCKET/PREFIX`")]
     NoBucket,
     #[error(transparent)]
     Restic(#[from] ResticError),
