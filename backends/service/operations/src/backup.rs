@@ -118,7 +118,7 @@ impl EtcdBackups {
 /// Uploads a snapshot after a successful apply, if the manifest wants backups. It is a new one if the
 /// apply has changed something or the cluster has no backup yet: an older one may be of a cluster that was
 /// incomplete, or was destroyed since.
-pub async fn after_apply(world: &RealWorld, store: &StateStore, messages: Messages) {
+pub(crate) async fn after_apply(world: &RealWorld, store: &StateStore, messages: Messages) {
     let done = async {
         let Some(cluster) = &world.cluster else {
             return Ok(());

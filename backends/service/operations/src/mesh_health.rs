@@ -1,7 +1,9 @@
 //! Tests the mesh from each machine: handshakes, small packets, and packets that fill the MTU.
 
 use crate::health::{Cause, PingTotals};
+use crate::messages::Messages;
 use crate::world::RealWorld;
+use quorate_driver::StopRequests;
 use quorate_hosts::LinkHealth;
 use quorate_model::call::ApiError;
 use quorate_model::graph::mesh_mtu;
@@ -9,8 +11,14 @@ use quorate_model::jump_nodes::ssh_addresses;
 use quorate_model::mesh::MeshPeer;
 use quorate_model::observation::Observation;
 use quorate_model::resource::ResourceId;
+use quorate_reconcile::engine::Engine;
 use serde::Serialize;
 use std::time::Duration;
+
+/// A silent peer takes 3 s, and the login a few more. `quorate status` tests slower machines.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
+/// That time is allowed once for each group of this many machines, because SSH sessions are limited.
+const MACHINES_PER_GROUP: usize = 32;
 
 /// The results of one machine.
 #[derive(Debug, Serialize)]
@@ -27,12 +35,31 @@ pub struct MeshStatus {
     pub handshake_s: Option<u64>,
 }
 
-/// Tests the mesh from every machine that has answered the observation.
-pub async fn test_all(
+/// Tests the mesh after an apply that converged, because a mesh that is set up may still lose large packets, or
+/// all. Returns nothing if the test takes too long or is stopped.
+pub(crate) async fn after_apply(
     world: &RealWorld,
-    peers: Vec<MeshPeer>,
-    seen: &Observation,
+    engine: &Engine,
+    signals: &mut StopRequests,
+    messages: Messages,
 ) -> Vec<MeshStatus> {
+    let Some(seen) = engine.observation() else {
+        return Vec::new();
+    };
+    let peers: Vec<_> = engine.journal_state().peers.values().cloned().collect();
+    let groups = peers.len().div_ceil(MACHINES_PER_GROUP).max(1) as u32;
+    tokio::select! {
+        views = test_all(world, peers, seen) => views,
+        _ = signals.recv() => Vec::new(),
+        () = tokio::time::sleep(CHECK_TIMEOUT * groups) => {
+            messages.line("warning: the mesh test timed out; `quorate status` runs it again");
+            Vec::new()
+        }
+    }
+}
+
+/// Tests the mesh from every machine that has answered the observation.
+async fn test_all(world: &RealWorld, peers: Vec<MeshPeer>, seen: &Observation) -> Vec<MeshStatus> {
     let mtu = mesh_mtu(&world.manifest);
     let addresses = ssh_addresses(&peers);
     let asked = peers.iter().filter(|peer| seen.answers(&peer.machine));

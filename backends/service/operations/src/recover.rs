@@ -13,7 +13,7 @@ mod restic;
 mod source;
 mod volumes;
 
-pub use first_node::{drive_until_initialized, is_initialized};
+pub(crate) use first_node::{drive_until_initialized, is_initialized};
 pub(crate) use progress::RecoveryProgress;
 
 use crate::context::ClusterContext;

@@ -10,8 +10,8 @@ mod migration;
 mod tests;
 
 pub use cluster::observed;
-pub use local_files::discard_restores;
-pub use migration::WritableData;
+pub(crate) use local_files::discard_restores;
+pub(crate) use migration::WritableData;
 
 use crate::state;
 use quorate_adapter_contract::PreflightProblem;

@@ -268,7 +268,7 @@ pub(crate) async fn provider_warnings(name: &str, adapter: &dyn ProviderAdapter)
         .collect()
 }
 
-fn refusals(changed: &[FixedSetting]) -> Vec<PreflightProblem> {
+pub(crate) fn refusals(changed: &[FixedSetting]) -> Vec<PreflightProblem> {
     let refusal = changed.iter().map(|setting| PreflightProblem {
         what: setting.to_string(),
         fix: setting.fix(),

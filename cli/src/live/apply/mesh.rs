@@ -1,54 +1,9 @@
-//! Tests the mesh after an apply, because a mesh that is set up may still lose large packets, or
-//! all.
+//! The warnings about the mesh that follow the summary of an apply.
 
 use crate::live::status::mesh;
-use crate::terminal;
-use quorate_driver::{DriveError, RunResult, StopRequests};
 use quorate_manifest::text::plain;
-use quorate_operations::mesh_health::{self, MeshStatus};
-use quorate_operations::world::RealWorld;
-use quorate_reconcile::engine::Mode;
-use quorate_reconcile::seam::EngineExit;
+use quorate_operations::mesh_health::MeshStatus;
 use std::fmt::Write as _;
-use std::time::Duration;
-
-/// A silent peer takes 3 s, and the login a few more. `quorate status` tests slower machines.
-const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
-/// That time is allowed once for each group of this many machines, because SSH sessions are limited.
-const MACHINES_PER_GROUP: usize = 32;
-
-/// Tests the mesh from every machine after an apply that converged. Returns nothing after other
-/// runs, or if the test takes too long or is stopped.
-pub(super) async fn check_mesh(
-    world: &RealWorld,
-    mode: Mode,
-    ended: &Result<RunResult, DriveError>,
-    signals: &mut StopRequests,
-) -> Vec<MeshStatus> {
-    let (Mode::Apply, Ok(ended)) = (mode, ended) else {
-        return Vec::new();
-    };
-    let (EngineExit::Converged, Some(seen)) = (&ended.ending, ended.engine.observation()) else {
-        return Vec::new();
-    };
-    let peers: Vec<_> = ended
-        .engine
-        .journal_state()
-        .peers
-        .values()
-        .cloned()
-        .collect();
-    let groups = peers.len().div_ceil(MACHINES_PER_GROUP).max(1) as u32;
-    tokio::select! {
-        views = mesh_health::test_all(world, peers, seen) => views,
-        _ = signals.recv() => Vec::new(),
-        () = tokio::time::sleep(CHECK_TIMEOUT * groups) => {
-            terminal::eprint("warning: the mesh test timed out; `quorate status` runs \
-                              it again\n");
-            Vec::new()
-        }
-    }
-}
 
 /// A line for each machine with problems, and how to solve them.
 pub(super) fn warnings(views: &[MeshStatus], port: u16) -> String {

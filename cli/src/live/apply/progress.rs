@@ -23,7 +23,7 @@ const LOG_INTERVAL: Duration = Duration::from_secs(60);
 pub(super) struct ProgressDisplay {
     /// None if progress is not shown.
     shown: Option<(Arc<Mutex<ProgressBoard>>, AbortHandle)>,
-    counts: ChangeCounts,
+    pub(super) counts: ChangeCounts,
 }
 
 impl ProgressDisplay {
@@ -47,15 +47,14 @@ impl ProgressDisplay {
         }
     }
 
-    /// Removes the running steps from the terminal, and returns what was counted.
-    pub(super) fn end(self) -> ChangeCounts {
-        if let Some((shown, ticks)) = self.shown {
+    /// Removes the running steps from the terminal.
+    pub(super) fn end(&mut self) {
+        if let Some((shown, ticks)) = self.shown.take() {
             ticks.abort();
             if let Some(bar) = lock(&shown).bar.take() {
                 bar.finish_and_clear();
             }
         }
-        self.counts
     }
 }
 

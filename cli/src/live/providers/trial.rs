@@ -5,7 +5,7 @@ mod result;
 use crate::args::ProvidersTestArgs;
 use crate::exit::Exit;
 use crate::live::apply::{self, ask};
-use crate::live::{fail, read_context, refuse, result_of};
+use crate::live::{context_at, fail, read_context, refuse, result_of};
 use crate::terminal;
 use quorate_chaos::results::shell_word;
 use quorate_manifest::manifest::Manifest;
@@ -90,8 +90,8 @@ impl TrialSteps for Commands<'_> {
         mode: Mode,
         manifest: &Arc<Manifest>,
     ) -> (Result<(), OperationError>, Vec<String>) {
-        let (state, agent) = (&self.0.place, self.0.agent.as_deref());
-        let (exit, undone) = apply::unasked(trial::COMMAND, mode, manifest, state, agent);
+        let context = context_at(manifest, Some(&self.0.place), self.0.agent.as_deref());
+        let (exit, undone) = apply::unasked(trial::COMMAND, mode, context);
         (result_of(exit), undone)
     }
 

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 /// Runs the task until `kubeadm init` has succeeded.
-pub async fn drive_until_initialized(
+pub(crate) async fn drive_until_initialized(
     task: Task,
     authorities: &Arc<ClusterAuthorities>,
     world: &RealWorld,
@@ -38,7 +38,7 @@ pub async fn drive_until_initialized(
 }
 
 /// Whether the state knows a cluster that was initialised.
-pub fn is_initialized(store: &StateStore) -> bool {
+pub(crate) fn is_initialized(store: &StateStore) -> bool {
     let journal = store.journal().unwrap_or_default();
     JournalState::replay(&journal).initialised
 }

@@ -149,7 +149,7 @@ pub(super) fn mesh_rotation(
 }
 
 /// Deletes the records of a destroyed cluster's restore and recovery, so that the next cluster does not continue them.
-pub fn discard_restores(store: &StateStore, messages: Messages) {
+pub(crate) fn discard_restores(store: &StateStore, messages: Messages) {
     let dir = state::local_dir_of(store);
     for file in [RestoreProgress::file(&dir), RecoveryProgress::file(&dir)] {
         if let Err(why) = fs::remove_file(&file)

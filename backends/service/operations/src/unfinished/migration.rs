@@ -99,7 +99,7 @@ fn shift(
 }
 
 /// Data sets that would have no writable copy if the cluster were destroyed.
-pub struct WritableData {
+pub(crate) struct WritableData {
     problem: PreflightProblem,
     /// Whether the manifest still describes the migration.
     is_migrating: bool,
@@ -107,7 +107,11 @@ pub struct WritableData {
 
 impl WritableData {
     /// None if the journal has left all data sets writable in the old cluster.
-    pub fn of(store: &StateStore, manifest: &Manifest, command: CommandLine<'_>) -> Option<Self> {
+    pub(crate) fn of(
+        store: &StateStore,
+        manifest: &Manifest,
+        command: CommandLine<'_>,
+    ) -> Option<Self> {
         let what = match migration_record::read(store) {
             Ok(record) => {
                 let entries = record.journal.iter();
