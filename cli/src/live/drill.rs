@@ -6,22 +6,20 @@
 
 mod error;
 mod output;
-mod prepare;
 mod undo;
 
 use crate::args::{DrillArgs as Args, DrillPermission};
 use crate::exit::Exit;
 use crate::input::measured_data::MeasuredData;
 use crate::input::{self, CheckedInput, ScenarioInput};
-use crate::live::{STDERR, fail, refuse};
+use crate::live::{context_of, refuse};
 use crate::read_manifest::read_manifest;
 use crate::{diagnostics, terminal};
 use error::DrillError;
-use prepare::ready;
 use quorate_drill::series::{
     self, AllowedMachines, DrillResults, PreparedDrill, SeriesEnd, SeriesError, SeriesSettings,
 };
-use quorate_operations::{observe, runtime};
+use quorate_operations::runtime;
 use std::path::Path;
 use std::sync::Arc;
 use undo::undo_only;
@@ -62,17 +60,11 @@ fn scenario(args: &Args, file: &Path) -> Result<ScenarioInput, DrillError> {
 
 fn run_drills(args: &Args, file: &Path) -> Result<Exit, DrillError> {
     let input = scenario(args, file)?;
-    let mut phases = input.document.value.phases.iter();
-    if let Some(phase) = phases.find(|phase| phase.skip_quiet_time) {
-        return Err(DrillError::SkipsTime(phase.name.clone()));
-    }
+    series::check_scenario(&input.document.value)?;
     let reports = output::DrillReportFiles::open(args)?;
     let manifest = Arc::new(input.manifests[&input.document.value.manifest].clone());
-    let (ready, world) = ready(&manifest, args)?;
-    // An old state may have the address of a machine that is somebody else's by now.
-    observe::require_current_state(&world, STDERR)
-        .map_err(fail)
-        .map_err(|_| DrillError::Reported)?;
+    let context = context_of(&manifest, &args.live);
+    let ready = PreparedDrill::open(&context).map_err(DrillError::report)?;
     let runtime = runtime::runtime();
     let done = runtime.block_on(run_all(args, &input, &ready))?;
     let mut exit = Exit::Stopped;

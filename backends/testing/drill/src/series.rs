@@ -4,14 +4,16 @@ mod entry_points;
 mod error;
 mod health;
 mod permission;
+mod prepare;
 mod round_trips;
 mod settings;
 mod undo;
 
 pub use entry_points::scenario_for_simulator;
 pub use error::SeriesError;
+pub use prepare::{PreparedDrill, check_scenario};
 pub use round_trips::MeasuredRoundTrips;
-pub use settings::{AllowedMachines, PreparedDrill, SeriesSettings};
+pub use settings::{AllowedMachines, SeriesSettings};
 pub use undo::undo_leftovers;
 
 use crate::action::HostProcess;
@@ -96,7 +98,7 @@ pub async fn run_all<S>(
     let api = Arc::new(api);
     let planes = ready.targets.with_role(Role::ControlPlane);
     let members: Vec<ResourceId> = planes.map(|member| member.id.clone()).collect();
-    let hosts = Arc::clone(&ready.hosts);
+    let hosts = Arc::clone(&ready.world.hosts);
     let observer = Arc::new(SshObserver::new(hosts, Arc::clone(&api), &members));
     // Machines may still have to recover from faults that were undone just now.
     wait_until_healthy(&observer, &members).await?;
@@ -106,7 +108,7 @@ pub async fn run_all<S>(
     };
     prepare_namespace(&api).await?;
     let mut paths =
-        round_trips::measure_round_trips(&ready.hosts, &ready.targets, &api_addresses).await;
+        round_trips::measure_round_trips(&ready.world.hosts, &ready.targets, &api_addresses).await;
     let populations = Arc::new(populations);
     let (runs, end) = repeat(settings.repeat, async |number| {
         tokio::select! {

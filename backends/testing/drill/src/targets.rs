@@ -6,6 +6,7 @@ use quorate_manifest::manifest::{LoadBalancer, Manifest, Role};
 use quorate_model::random::SeededRng;
 use quorate_model::resource::ResourceId;
 use quorate_model::topology::Topology;
+use quorate_state::Inventory;
 use quorate_world::fault::{FaultTarget, TargetCandidate};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -41,9 +42,6 @@ pub struct DrillMachine {
     pub domain: Option<LocalDomain>,
 }
 
-/// The last observed addresses of machines: public, private.
-pub type KnownAddresses = BTreeMap<ResourceId, (Option<Ipv4Addr>, Option<Ipv4Addr>)>;
-
 /// All machines of a cluster, in order of id.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DrillTargets {
@@ -54,29 +52,31 @@ pub struct DrillTargets {
 impl DrillTargets {
     /// The machines of a topology, with their last observed addresses.
     #[must_use]
-    pub fn new(
-        topology: &Topology,
-        addresses: &KnownAddresses,
-        domain: impl Fn(&ResourceId, &str) -> Option<LocalDomain>,
-    ) -> Self {
+    pub fn new(topology: &Topology, inventory: &Inventory) -> Self {
         let pools = &topology.manifest.spec.node_pools;
         let member = |node: &quorate_model::topology::Node| {
-            let (public, private) = addresses.get(&node.id).copied().unwrap_or_default();
+            let facts = inventory.get(&node.id);
+            let name = node.id.as_str().replace('/', "-");
+            let libvirt = local_libvirt(&topology.manifest, &node.provider);
             let given = node.existing.as_ref().and_then(|text| text.parse().ok());
             DrillMachine {
                 id: node.id.clone(),
                 label: label(&node.id),
-                node: node.id.as_str().replace('/', "-"),
+                node: name.clone(),
                 pool: pools[node.pool].name.clone(),
                 provider: node.provider.clone(),
                 region: node.region.clone(),
                 zone: node.zone.clone(),
                 roles: node.roles.clone(),
                 labels: pools[node.pool].labels.clone(),
-                public: public.or(given),
-                private,
+                public: facts.and_then(|it| it.public).or(given),
+                private: facts.and_then(|it| it.private),
                 mesh: node.mesh_address,
-                domain: domain(&node.id, &node.provider),
+                domain: libvirt.map(|(uri, container)| LocalDomain {
+                    uri,
+                    name,
+                    container,
+                }),
             }
         };
         Self {

@@ -1,13 +1,13 @@
 //! Undoes the faults that an earlier drill has left.
 
 use super::error::DrillError;
-use super::prepare::ready;
 use super::scenario;
 use crate::args::DrillArgs as Args;
 use crate::exit::Exit;
+use crate::live::context_of;
 use crate::read_manifest::read_manifest;
 use crate::terminal;
-use quorate_drill::series;
+use quorate_drill::series::{self, PreparedDrill};
 use quorate_operations::{last_manifest, runtime};
 use quorate_state::StateStore;
 use std::sync::Arc;
@@ -29,7 +29,8 @@ pub(super) fn undo_only(args: &Args) -> Result<Exit, DrillError> {
         }
         (None, None, None) => return Err(DrillError::NoScenario),
     };
-    let (ready, _world) = ready(&manifest, args)?;
+    let context = context_of(&manifest, &args.live);
+    let ready = PreparedDrill::open_for_undo(&context).map_err(DrillError::report)?;
     runtime::runtime().block_on(async {
         let count = series::undo_leftovers(&ready, args.kubeconfig.as_deref()).await?;
         terminal::print(&format!(

@@ -8,6 +8,7 @@ use crate::undo_list::UndoListError;
 use quorate_model::call::ApiError;
 use quorate_model::resource::ResourceId;
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::time::Duration;
 use tokio::task::JoinError;
 
@@ -32,6 +33,14 @@ pub enum SeriesError {
     /// An etcd member cannot be read.
     #[error(transparent)]
     Member(#[from] MemberError),
+    /// The cluster was never applied.
+    #[error("there is no state in {0}: run `quorate apply` first")]
+    NoState(PathBuf),
+    /// This phase of the scenario has `skipQuietTime`.
+    #[error(
+        "phase `{0}` skips time, which is not possible on real machines: remove `skipQuietTime`"
+    )]
+    SkipsTime(String),
     /// No kubeconfig was given.
     #[error("a drill needs the admin kubeconfig: specify it with `--kubeconfig FILE`")]
     NoKubeconfig,

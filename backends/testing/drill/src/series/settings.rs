@@ -1,30 +1,7 @@
 //! What a series of drills gets from its caller.
 
 use super::SeriesError;
-use crate::machines::MachineInjector;
-use crate::targets::DrillTargets;
-use quorate_hosts::MachineAdapter;
-use quorate_manifest::manifest::Manifest;
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
-
-/// What a drill works on.
-pub struct PreparedDrill {
-    /// The manifest of the cluster.
-    pub manifest: Arc<Manifest>,
-    /// The directory for the list of faults to undo.
-    pub dir: PathBuf,
-    /// The machines of the cluster.
-    pub targets: Arc<DrillTargets>,
-    /// Injects and undoes faults.
-    pub injector: Arc<MachineInjector>,
-    /// Reaches machines over SSH.
-    pub hosts: Arc<MachineAdapter>,
-    /// The UID of the cluster, with which the lab marks its machines.
-    pub uid: u64,
-    /// Receives notes and warnings, as complete lines.
-    pub log: fn(&str),
-}
+use std::path::Path;
 
 /// Which machines a drill may use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
