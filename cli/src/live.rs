@@ -18,6 +18,7 @@ mod measure;
 mod mesh;
 #[cfg(feature = "reports")]
 mod migration;
+pub(crate) mod plan;
 #[cfg(feature = "reports")]
 pub(crate) mod prices;
 mod private_file;
@@ -33,7 +34,7 @@ mod status;
 mod systemd_unit;
 #[cfg(feature = "reports")]
 mod traffic;
-pub(crate) mod unfinished;
+mod unfinished;
 mod unready_nodes;
 mod volume;
 

@@ -12,17 +12,14 @@ mod source;
 mod table;
 mod text;
 
-pub(crate) use source::refuse_fixed_settings;
+pub(crate) use consequences::price;
+pub(crate) use source::PlanInput;
 
 use crate::args::PlanArgs as Args;
-use crate::diagnostics;
 use crate::exit::Exit;
-use crate::input;
 use crate::read_manifest::read_manifest_and_warnings;
 use crate::terminal;
 use consequences::Consequences;
-#[cfg(feature = "live")]
-pub(crate) use consequences::price;
 use quorate_manifest::manifest::{Manifest, NodePool};
 use quorate_manifest::text::plain;
 use quorate_manifest::time::Span;
@@ -31,7 +28,7 @@ use quorate_model::observation::Observation;
 use quorate_model::resource::Kind;
 use quorate_model::timing::EtcdTiming;
 use quorate_reconcile::plan::{Plan, critical_path};
-use source::{PlanInput, PlanSource, from, from_world};
+use source::PlanSource;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -80,15 +77,23 @@ impl PlanTotals {
     }
 }
 
-/// Makes a plan and prints it.
+/// Prints a plan from nothing or from a saved observation.
 pub(crate) fn run(args: &Args) -> Exit {
+    run_with(args, source::offline)
+}
+
+/// Prints the plan that a function makes from the manifest.
+pub(crate) fn run_with(
+    args: &Args,
+    make_plan: fn(&Args, &Arc<Manifest>) -> Result<PlanInput, Exit>,
+) -> Exit {
     let (cluster, data) = (args.cluster.as_deref(), args.live.data.as_deref());
     // Warnings are printed when they are dropped: after the plan, or after the error.
     let (manifest, _warnings) = match read_manifest_and_warnings(&args.file, cluster, data) {
         Ok(read) => read,
         Err(exit) => return exit,
     };
-    let planned = match planned(args, &manifest) {
+    let planned = match make_plan(args, &manifest).and_then(checked) {
         Ok(planned) => planned,
         Err(exit) => return exit,
     };
@@ -144,21 +149,8 @@ fn timing(manifest: &Manifest) -> Option<EtcdTiming> {
     has_etcd.then(|| EtcdTiming::of(manifest))
 }
 
-/// Makes the plan. If that is impossible, prints the reason.
-fn planned(args: &Args, manifest: &Arc<Manifest>) -> Result<ShownPlan, Exit> {
-    let input = match (&args.observed, args.offline) {
-        (Some(file), _) => {
-            let coloured = terminal::stderr_coloured();
-            let seen = input::observed(file).map_err(|checked| {
-                terminal::eprint(&diagnostics::rendered(&[checked], coloured));
-                Exit::Failed
-            })?;
-            from(PlanSource::Saved, manifest, &seen)?
-        }
-        (None, true) => from(PlanSource::Nothing, manifest, &Observation::default())?,
-        (None, false) => from_world(args, manifest)?,
-    };
-    let PlanInput { shown, problems } = input;
+/// Ends the command if the plan check has found problems.
+fn checked(PlanInput { shown, problems }: PlanInput) -> Result<ShownPlan, Exit> {
     if !problems.is_empty() {
         let exit = refused("the plan failed its independent check:");
         for problem in &problems {

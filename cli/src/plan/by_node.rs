@@ -5,10 +5,8 @@ use super::table::reason;
 use quorate_manifest::text::count_text;
 use quorate_model::call::Verb;
 use quorate_pages::terminal::Width;
-use quorate_reconcile::plan::{Reversibility, Step, WaitCondition};
+use quorate_reconcile::plan::{Deviation, Reversibility, Step, WaitCondition};
 use std::fmt::Write as _;
-
-const IRREVERSIBLE: &str = " (irreversible)";
 
 /// Number of entries that are shown. Those with an irreversible step always are, with all their nodes.
 const ENTRIES_SHOWN: usize = 50;
@@ -20,17 +18,21 @@ const NODES_SHOWN: usize = 10;
 pub(super) fn text(steps: &[Step], width: Width) -> String {
     let nodes = grouped(steps.iter().map(|step| (step.resource.machine(), step)));
     let nodes = nodes.into_iter();
-    let entries = grouped(nodes.map(|(node, steps)| (lines(&steps), node.to_string())));
+    let entries = grouped(nodes.map(|(node, steps)| {
+        let is_grave = steps
+            .iter()
+            .any(|it| it.reversible == Reversibility::Irreversible);
+        ((lines(&steps), is_grave), node.to_string())
+    }));
     let mut out = "Steps by node (`--full` lists every step in order):\n".to_owned();
     let mut more = 0;
-    for (at, (lines, nodes)) in entries.iter().enumerate() {
-        let is_grave = lines.iter().any(|line| line.contains(IRREVERSIBLE));
+    for (at, ((lines, is_grave), nodes)) in entries.into_iter().enumerate() {
         if at >= ENTRIES_SHOWN && !is_grave {
             more += nodes.len();
             continue;
         }
         let named = if is_grave { nodes.len() } else { NODES_SHOWN };
-        out.push_str(&item(&first_names(nodes, named), 2, width));
+        out.push_str(&item(&first_names(&nodes, named), 2, width));
         out.extend(lines.iter().map(|line| item(line, 6, width)));
     }
     if more > 0 {
@@ -67,10 +69,11 @@ fn part(step: &Step) -> String {
 fn remark(step: &Step) -> String {
     let mut text = String::new();
     if step.reversible == Reversibility::Irreversible {
-        text.push_str(IRREVERSIBLE);
+        text.push_str(" (irreversible)");
     }
     let awaits_machine = step.until == Some(WaitCondition::Running);
-    if step.reason != "absent" && step.verb != Verb::Promote && !awaits_machine {
+    let is_absent = step.deviation == Some(Deviation::Absent(None));
+    if !is_absent && step.verb != Verb::Promote && !awaits_machine {
         let _ = write!(text, ": {}", reason(step, false));
     }
     // A learner does not vote.
@@ -105,6 +108,7 @@ mod tests {
         assert!(equal.ends_with(end), "{equal}");
         for step in &mut steps {
             step.reason = format!("it replaces {}", step.resource);
+            step.deviation = None;
         }
         let unequal = text(&steps, Width::Unlimited);
         let end = "250 more resources; use --full\n";

@@ -4,7 +4,7 @@ use super::{Plan, PlanSource, ShownPlan, Verb};
 use quorate_model::call::{AdapterId, BlockingBudget, BudgetCause};
 use quorate_model::resource::{Kind, ResourceId};
 use quorate_reconcile::data_guard::{DataTolerance, Disruption};
-use quorate_reconcile::plan::{BlockedResource, DataEffect, Reversibility, Step};
+use quorate_reconcile::plan::{BlockedResource, DataEffect, Deviation, Reversibility, Step};
 use quorate_reconcile::quorum::{FailureTolerance, MemberChange};
 
 pub(super) fn step(verb: Verb, id: &str, kind: Kind, after: &[u32], settled: &[u32]) -> Step {
@@ -15,6 +15,7 @@ pub(super) fn step(verb: Verb, id: &str, kind: Kind, after: &[u32], settled: &[u
         adapter: AdapterId::Cluster,
         desired: None,
         reason: "absent".to_owned(),
+        deviation: Some(Deviation::Absent(None)),
         after: after.to_vec(),
         settled: settled.to_vec(),
         reversible: quorate_reconcile::plan::reversibility(verb, kind),
@@ -53,11 +54,12 @@ pub(super) fn planned() -> ShownPlan {
         healthy: 3,
     });
     steps[4].reason = "not in the \"manifest\" \\ any more".to_owned();
+    steps[4].deviation = None;
     assert_eq!(steps[4].reversible, Reversibility::Costly);
-    let held = vec![BlockedResource {
-        resource: ResourceId::new("shop/aws-w/1"),
-        reason: "the API of aws does not answer".to_owned(),
-    }];
+    let held = vec![BlockedResource::new(
+        ResourceId::new("shop/aws-w/1"),
+        "the API of aws does not answer".to_owned(),
+    )];
     let plan = Plan {
         steps,
         held,
@@ -88,6 +90,7 @@ pub(super) fn drained() -> ShownPlan {
         step(Verb::Update, worker, Kind::Worker, &[0], &[]),
     ];
     steps[0].reason = "its pods move away".to_owned();
+    steps[0].deviation = None;
     steps[0].budgets = vec![BlockingBudget {
         name: "default/db".to_owned(),
         cause: BudgetCause::Never,

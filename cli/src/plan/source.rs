@@ -1,9 +1,9 @@
-//! Makes a plan from nothing, a saved observation or the real world.
+//! Makes a plan from nothing or a saved observation, and refuses a plan that must not be shown.
 
 use super::{ShownPlan, refused};
 use crate::args::PlanArgs as Args;
 use crate::exit::Exit;
-use crate::terminal;
+use crate::{diagnostics, input, terminal};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::plain;
 use quorate_model::observation::Observation;
@@ -24,27 +24,56 @@ pub(super) enum PlanSource {
 }
 
 /// A plan, and what is needed to judge and show it.
-pub(super) struct PlanInput {
+pub(crate) struct PlanInput {
     pub(super) shown: ShownPlan,
     pub(super) problems: Vec<Problem>,
 }
 
-pub(super) fn from(
-    source: PlanSource,
-    manifest: &Arc<Manifest>,
-    seen: &Observation,
-) -> Result<PlanInput, Exit> {
-    let preview = Preview::of(manifest, seen).map_err(|full| refused(&full.to_string()))?;
+impl PlanInput {
+    /// The plan for the real world. `former` are the manifests of earlier runs, the newest first.
+    pub(crate) fn of_world(
+        manifest: &Arc<Manifest>,
+        former: &[Arc<Manifest>],
+        preview: Preview,
+        seen: &Observation,
+        unfinished: serde_json::Value,
+    ) -> Result<Self, Exit> {
+        refuse_fixed_settings(&preview)?;
+        refuse_blind_plan(&preview.plan, seen)?;
+        let mut shown = ShownPlan::new(manifest, former, PlanSource::World, preview.plan, seen);
+        shown.unfinished = Some(unfinished);
+        let problems = preview.problems;
+        Ok(Self { shown, problems })
+    }
+}
+
+/// Makes the plan without the real world. If that is impossible, prints the reason.
+pub(super) fn offline(args: &Args, manifest: &Arc<Manifest>) -> Result<PlanInput, Exit> {
+    let (source, seen) = if let Some(file) = &args.observed {
+        let coloured = terminal::stderr_coloured();
+        let seen = input::observed(file).map_err(|checked| {
+            terminal::eprint(&diagnostics::rendered(&[checked], coloured));
+            Exit::Failed
+        })?;
+        (PlanSource::Saved, seen)
+    } else if args.offline {
+        (PlanSource::Nothing, Observation::default())
+    } else {
+        return Err(refused(
+            "this build cannot observe a real cluster: use `--offline` or `--observed FILE`",
+        ));
+    };
+    let preview = Preview::of(manifest, &seen).map_err(|full| refused(&full.to_string()))?;
     refuse_fixed_settings(&preview)?;
-    refuse_blind_plan(&preview.plan, seen)?;
+    refuse_blind_plan(&preview.plan, &seen)?;
     Ok(PlanInput {
-        shown: ShownPlan::new(manifest, &[], source, preview.plan, seen),
+        shown: ShownPlan::new(manifest, &[], source, preview.plan, &seen),
         problems: preview.problems,
     })
 }
 
 /// Ends the command if the manifest changes what the cluster has to keep.
-pub(crate) fn refuse_fixed_settings(preview: &Preview) -> Result<(), Exit> {
+fn refuse_fixed_settings(preview: &Preview) -> Result<(), Exit> {
     for setting in &preview.refused {
         let (what, fix) = (setting.to_string(), setting.fix());
         terminal::error(&what);
@@ -67,62 +96,4 @@ fn refuse_blind_plan(plan: &Plan, seen: &Observation) -> Result<(), Exit> {
         terminal::eprint("  fix: check its credentials, and that it can be reached from here\n");
     }
     verdict
-}
-
-/// Observes the real world, and changes nothing.
-#[cfg(feature = "live")]
-pub(super) fn from_world(args: &Args, manifest: &Arc<Manifest>) -> Result<PlanInput, Exit> {
-    use crate::args::ClusterArgs;
-    use crate::live::unfinished::UnfinishedReport;
-    use crate::live::{STDERR, context_of, fail};
-    use quorate_operations::observe::{observe, require_logins};
-
-    let report = UnfinishedReport {
-        wanted: &ClusterArgs {
-            file: args.file.clone(),
-            live: args.live.clone(),
-            cluster: args.cluster.clone(),
-        },
-        manifest,
-        uses_stdout: !args.json && !args.dot,
-    };
-    let mut unfinished = report.recorded()?;
-    let (engine, world) = observe(&context_of(manifest, &args.live)).map_err(fail)?;
-    let seen = engine.observation().expect("the world was observed");
-    unfinished.extend(report.observed(seen));
-    require_logins(&world, &engine, STDERR).map_err(fail)?;
-    if !world.refusals.is_empty() {
-        STDERR.problems(&world.refusals);
-        return Err(Exit::Failed);
-    }
-    let preview = engine.preview(quorate_reconcile::engine::Mode::Apply);
-    let preview = preview.map_err(|full| refused(&full.to_string()))?;
-    refuse_fixed_settings(&preview)?;
-    refuse_blind_plan(&preview.plan, seen)?;
-    if let Some(what) = preview.removals.unconfirmed() {
-        let (what, code) = (plain(&what), preview.removals.code);
-        terminal::eprint(&format!(
-            "warning: {what}; the confirmation code is {code:016x}\n"
-        ));
-    }
-    Ok(PlanInput {
-        shown: ShownPlan {
-            unfinished: Some(serde_json::json!(unfinished)),
-            ..ShownPlan::new(
-                manifest,
-                &world.former,
-                PlanSource::World,
-                preview.plan,
-                seen,
-            )
-        },
-        problems: preview.problems,
-    })
-}
-
-#[cfg(not(feature = "live"))]
-pub(super) fn from_world(_: &Args, _: &Arc<Manifest>) -> Result<PlanInput, Exit> {
-    Err(refused(
-        "this build cannot observe a real cluster: use `--offline` or `--observed FILE`",
-    ))
 }

@@ -203,9 +203,9 @@ mod tests {
     #[test]
     fn verdict_comes_first_and_each_reason_is_printed_once() {
         let mut planned = sample::with_data();
-        let held = |number: usize| BlockedResource {
-            resource: ResourceId::new(format!("shop/a/{number}")),
-            reason: format!("cause {}", number.saturating_sub(6)),
+        let held = |number: usize| {
+            let resource = ResourceId::new(format!("shop/a/{number}"));
+            BlockedResource::new(resource, format!("cause {}", number.saturating_sub(6)))
         };
         planned.plan.held = (1..=12).map(held).collect();
         let short = text(&planned, false, Width::Unlimited);
