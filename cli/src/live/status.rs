@@ -11,6 +11,7 @@ pub(crate) mod mesh;
 mod nodes;
 mod notes;
 mod policies;
+mod resource_state;
 mod resources;
 mod scaling;
 mod serving;

@@ -3,7 +3,8 @@
 //! A node is "ok" only if all that could be asked about it has answered.
 
 use super::notes::Notes;
-use super::resources::{StatusRow, UNOBSERVED};
+use super::resource_state::ResourceState;
+use super::resources::StatusRow;
 use super::{Status, incidents};
 use crate::plan::lists::by_reason;
 use crate::terminal;
@@ -79,12 +80,14 @@ pub(super) fn note(notes: &mut Notes, status: &Status, full: bool) {
 
     let ids: BTreeSet<_> = nodes.iter().map(|(it, _)| &it.resource).collect();
     let is_other = |row: &&StatusRow| {
-        !row.fine && !row.seen.starts_with(UNOBSERVED) && !ids.contains(&row.resource.machine())
+        !row.fine
+            && row.seen.state != ResourceState::Unobserved
+            && !ids.contains(&row.resource.machine())
     };
     for row in status.rows.iter().filter(is_other) {
         let name = short(&row.resource);
         if row.drift.is_empty() {
-            pairs.push((row.seen.clone(), name.to_owned()));
+            pairs.push((row.seen.to_string(), name.to_owned()));
         }
         let drift = row.drift.iter();
         pairs.extend(drift.map(|it| (format!("differs: {it}"), name.to_owned())));
@@ -145,13 +148,13 @@ fn node_view<'a>(cluster: &'a ClusterView, machine: &ResourceId) -> Option<&'a N
 fn problems(status: &Status, machine: &StatusRow) -> Vec<Problem> {
     let (id, seen) = (&machine.resource, &status.seen);
     let Some(node) = status.desired.topology.node(id) else {
-        return vec![("surplus", machine.seen.clone())];
+        return vec![("surplus", machine.seen.to_string())];
     };
-    let is_unlisted = machine.seen.starts_with(UNOBSERVED);
+    let is_unlisted = machine.seen.state == ResourceState::Unobserved;
     let is_away = !machine.fine && machine.drift.is_empty() && !is_unlisted;
     match seen.machines.get(id) {
         Some(Ok(_)) => {}
-        _ if is_away => return vec![("not running", machine.seen.clone())],
+        _ if is_away => return vec![("not running", machine.seen.to_string())],
         Some(Err(error)) if error.class == ErrorClass::Auth => {
             return vec![(NO_ACCESS, error.to_string())];
         }
@@ -163,7 +166,7 @@ fn problems(status: &Status, machine: &StatusRow) -> Vec<Problem> {
     if is_unlisted {
         found.push(unknown());
     } else if is_away {
-        found.push(("differs", machine.seen.clone()));
+        found.push(("differs", machine.seen.to_string()));
     }
     let drift = machine.drift.iter();
     found.extend(drift.map(|it| ("differs", format!("differs: {it}"))));

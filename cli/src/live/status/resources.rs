@@ -1,5 +1,6 @@
 //! The state of each resource, and how it differs from the manifest.
 
+use super::resource_state::{ObservedState, ResourceState};
 use crate::terminal;
 use quorate_model::call::MachineState;
 use quorate_model::drift::{Drift, drift};
@@ -16,35 +17,11 @@ pub(super) struct StatusRow {
     pub(super) resource: ResourceId,
     pub(super) kind: Kind,
     /// Its state in a few words.
-    #[serde(serialize_with = "released_state")]
-    pub(super) seen: String,
+    pub(super) seen: ObservedState,
     /// What differs from the manifest, field by field.
     pub(super) drift: Vec<Drift>,
     /// Whether it needs no change.
     pub(super) fine: bool,
-}
-
-/// The beginning of the state of a resource whose provider does not answer.
-pub(super) const UNOBSERVED: &str = "could not be observed";
-
-/// Beginnings of [`StatusRow::seen`], and the words that JSON has had for them since its first version.
-const RELEASED_STATES: [(&str, &str); 6] = [
-    ("exists, but is not in", "there, and not in"),
-    ("exists", "there"),
-    ("your own", "one's own"),
-    ("is being created", "is being made"),
-    (UNOBSERVED, "cannot be looked at"),
-    (
-        "unknown: its machine does not exist",
-        "unknown: its machine is not there",
-    ),
-];
-
-fn released_state<S: serde::Serializer>(seen: &str, serializer: S) -> Result<S::Ok, S::Error> {
-    let released = RELEASED_STATES
-        .iter()
-        .find_map(|(now, released)| Some(format!("{released}{}", seen.strip_prefix(now)?)));
-    serializer.serialize_str(released.as_deref().unwrap_or(seen))
 }
 
 /// All resources at providers and on machines, in the order of their ids.
@@ -63,7 +40,7 @@ pub(super) fn rows(desired: &Desired, seen: &Observation) -> Vec<StatusRow> {
     rows.extend(surplus.map(|thing| StatusRow {
         resource: thing.id.clone(),
         kind: thing.kind,
-        seen: "exists, but is not in the manifest".to_owned(),
+        seen: ResourceState::Surplus.into(),
         drift: Vec::new(),
         fine: false,
     }));
@@ -73,7 +50,7 @@ pub(super) fn rows(desired: &Desired, seen: &Observation) -> Vec<StatusRow> {
 
 fn row(resource: &Resource, desired: &Desired, seen: &Observation) -> StatusRow {
     let kind = resource.spec.kind();
-    let (text, drift) = if kind.at_provider() {
+    let (observed, drift) = if kind.at_provider() {
         at_provider(resource, seen)
     } else {
         let machine = desired.get(&resource.id.machine());
@@ -83,24 +60,19 @@ fn row(resource: &Resource, desired: &Desired, seen: &Observation) -> StatusRow 
     StatusRow {
         resource: resource.id.clone(),
         kind,
-        fine: drift.is_empty() && is_healthy(&text),
-        seen: text,
+        fine: drift.is_empty() && observed.state.is_healthy(),
+        seen: observed,
         drift,
     }
 }
 
-/// Whether this text describes a good state.
-fn is_healthy(text: &str) -> bool {
-    ["runs", "exists", "your own"]
-        .iter()
-        .any(|word| text.starts_with(word))
-}
-
-fn at_provider(resource: &Resource, seen: &Observation) -> (String, Vec<Drift>) {
+fn at_provider(resource: &Resource, seen: &Observation) -> (ObservedState, Vec<Drift>) {
     match seen.provider_view(&resource.provider, &resource.id) {
-        None => ("your own".to_owned(), Vec::new()),
-        Some(ProviderView::Unreachable(fault)) => (format!("{UNOBSERVED}: {fault}"), Vec::new()),
-        Some(ProviderView::Absent) => ("absent".to_owned(), Vec::new()),
+        None => (ResourceState::UserProvided.into(), Vec::new()),
+        Some(ProviderView::Unreachable(fault)) => {
+            (ResourceState::Unobserved.because(fault), Vec::new())
+        }
+        Some(ProviderView::Absent) => (ResourceState::Absent.into(), Vec::new()),
         Some(ProviderView::Listed(thing)) => {
             let mut drift = drift(&resource.spec, thing);
             let is_current = thing.fingerprint == resource.spec.fingerprint();
@@ -111,35 +83,39 @@ fn at_provider(resource: &Resource, seen: &Observation) -> (String, Vec<Drift>) 
                     seen: format!("{:016x}", thing.fingerprint),
                 });
             }
-            let text = match thing.state {
-                MachineState::Running if thing.kind == Kind::Machine => "runs",
-                MachineState::Running => "exists",
-                MachineState::Building => "is being created",
-                MachineState::Stopped => "stopped",
-                MachineState::Error => "broken",
+            let state = match thing.state {
+                MachineState::Running if thing.kind == Kind::Machine => ResourceState::Running,
+                MachineState::Running => ResourceState::Exists,
+                MachineState::Building => ResourceState::Creating,
+                MachineState::Stopped => ResourceState::Stopped,
+                MachineState::Error => ResourceState::Broken,
             };
-            let at = thing.address.map(|address| format!(" at {address}"));
-            (format!("{text}{}", at.unwrap_or_default()), drift)
+            let observed = thing
+                .address
+                .map_or_else(|| state.into(), |it| state.at(it));
+            (observed, drift)
         }
     }
 }
 
 /// `provider` is that of the resource's machine.
-fn on_machine(resource: &Resource, provider: &str, seen: &Observation) -> String {
+fn on_machine(resource: &Resource, provider: &str, seen: &Observation) -> ObservedState {
     let machine = resource.id.machine();
     let view = seen.provider_view(provider, &machine);
     match seen.machines.get(&machine) {
         None if matches!(view, Some(ProviderView::Unreachable(_))) => {
-            format!("unknown: the API of {provider} does not answer")
+            ResourceState::Unknown.because(format!("the API of {provider} does not answer"))
         }
-        None => "unknown: its machine does not exist".to_owned(),
-        Some(Err(fault)) => format!("unknown: its machine does not answer: {fault}"),
+        None => ResourceState::MachineAbsent.into(),
+        Some(Err(fault)) => {
+            ResourceState::Unknown.because(format!("its machine does not answer: {fault}"))
+        }
         Some(Ok(_)) => match seen.installed(&machine, resource.spec.kind()) {
-            None => "absent".to_owned(),
+            None => ResourceState::Absent.into(),
             // Links depend on the whole mesh, so only the plan compares them.
-            Some(_) if resource.spec.kind() == Kind::Links => "exists".to_owned(),
-            Some(print) if print == resource.spec.fingerprint() => "exists".to_owned(),
-            Some(_) => "differs".to_owned(),
+            Some(_) if resource.spec.kind() == Kind::Links => ResourceState::Exists.into(),
+            Some(print) if print == resource.spec.fingerprint() => ResourceState::Exists.into(),
+            Some(_) => ResourceState::Differs.into(),
         },
     }
 }
@@ -150,7 +126,7 @@ pub(super) fn text(rows: &[StatusRow]) -> String {
         let first = [
             row.resource.to_string(),
             row.kind.to_string(),
-            row.seen.clone(),
+            row.seen.to_string(),
         ];
         let drift = row.drift.iter().map(|drift| format!("differs: {drift}"));
         let drift = drift.map(|text| [String::new(), String::new(), text]);
@@ -181,24 +157,24 @@ mod tests {
         ] {
             let mut seen = Observation::default();
             seen.providers.insert("htz".to_owned(), answer);
-            assert_eq!(on_machine(&host, "htz", &seen), expected);
+            assert_eq!(on_machine(&host, "htz", &seen).to_string(), expected);
         }
     }
 
     #[test]
     fn json_keeps_the_released_words() {
         for (seen, released) in [
-            ("exists at 192.0.2.1", "there at 192.0.2.1"),
+            (ResourceState::Exists.at("192.0.2.1"), "there at 192.0.2.1"),
             (
-                "exists, but is not in the manifest",
+                ResourceState::Surplus.into(),
                 "there, and not in the manifest",
             ),
-            ("runs at 192.0.2.1", "runs at 192.0.2.1"),
+            (ResourceState::Running.at("192.0.2.1"), "runs at 192.0.2.1"),
         ] {
             let row = StatusRow {
                 resource: ResourceId::new("shop/w/1"),
                 kind: Kind::Machine,
-                seen: seen.to_owned(),
+                seen,
                 drift: Vec::new(),
                 fine: true,
             };
