@@ -111,12 +111,6 @@ impl PreflightProblem {
     /// The fix if a policy of the account denies a request.
     pub const POLICY_FIX: &'static str = "set the manifest field that the message names, or ask the \
          account's administrators for an exemption";
-
-    /// Whether the same question may succeed a moment later: only an answer was missing.
-    #[must_use]
-    pub fn may_pass(&self) -> bool {
-        self.fix == Self::NO_ANSWER_FIX
-    }
 }
 
 /// The result of the checks that run before anything is created.
@@ -126,6 +120,8 @@ pub struct PreflightReport {
     pub problems: Vec<PreflightProblem>,
     /// What could not be checked, and why. A note blocks nothing.
     pub notes: Vec<String>,
+    /// One of the problems is a missing response, so the same checks may succeed a moment later.
+    pub is_retryable: bool,
 }
 
 impl PreflightReport {
@@ -133,6 +129,7 @@ impl PreflightReport {
     pub fn merge(&mut self, other: Self) {
         self.problems.extend(other.problems);
         self.notes.extend(other.notes);
+        self.is_retryable |= other.is_retryable;
     }
 
     /// Notes that `subject` could not be checked.
@@ -148,7 +145,7 @@ impl From<Vec<PreflightProblem>> for PreflightReport {
     fn from(problems: Vec<PreflightProblem>) -> Self {
         Self {
             problems,
-            notes: Vec::new(),
+            ..Self::default()
         }
     }
 }

@@ -3,7 +3,7 @@
 //!
 //! The engine repeats its own calls. Adapters never repeat anything.
 
-use quorate_adapter_contract::{Owner, PreflightProblem, PreflightReport, ProviderAdapter};
+use quorate_adapter_contract::{Owner, PreflightReport, ProviderAdapter};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::Resource;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ pub(crate) async fn preflight(
 ) -> PreflightReport {
     for pause in PAUSES {
         let found = adapter.preflight(wanted).await;
-        if !found.problems.iter().any(PreflightProblem::may_pass) {
+        if !found.is_retryable {
             return found;
         }
         sleep(pause).await;
@@ -51,7 +51,7 @@ pub(crate) async fn owners(adapter: &dyn ProviderAdapter) -> Result<Vec<Owner>, 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_adapter_contract::BoxFuture;
+    use quorate_adapter_contract::{BoxFuture, PreflightProblem};
     use quorate_model::call::{Call, CallResult};
     use std::future::ready;
     use std::sync::atomic::{AtomicU32, Ordering};
@@ -78,14 +78,19 @@ mod tests {
         }
 
         fn preflight<'a>(&'a self, _wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
-            let problem = self.answer().err().map(|class| PreflightProblem {
+            let failure = self.answer().err();
+            let problem = failure.map(|class| PreflightProblem {
                 what: class.to_string(),
                 fix: match class {
                     ErrorClass::Retryable => PreflightProblem::NO_ANSWER_FIX.to_owned(),
                     _ => "give a valid token".to_owned(),
                 },
             });
-            Box::pin(ready(Vec::from_iter(problem).into()))
+            Box::pin(ready(PreflightReport {
+                problems: Vec::from_iter(problem),
+                notes: Vec::new(),
+                is_retryable: failure == Some(ErrorClass::Retryable),
+            }))
         }
 
         fn owners(&self) -> BoxFuture<'_, Result<Vec<Owner>, ApiError>> {

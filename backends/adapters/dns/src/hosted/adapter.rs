@@ -253,7 +253,7 @@ impl<A: HostedZoneApi> ProviderAdapter for HostedAdapter<A> {
     }
 
     fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
-        Box::pin(async move { self.problems(wanted).await.into() })
+        Box::pin(self.preflight_report(wanted))
     }
 
     fn watch(self: Arc<Self>, note: NoteHandler) -> BoxFuture<'static, ()> {

@@ -4,49 +4,53 @@ use super::adapter::{missing_zone, taken};
 use super::found::mark_name;
 use super::{HostedAdapter, HostedZoneApi};
 use crate::adapter::zone_and_any_name;
-use quorate_adapter_contract::PreflightProblem;
+use quorate_adapter_contract::{PreflightProblem, PreflightReport};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::{Kind, Resource};
 use std::sync::Arc;
 
 impl<A: HostedZoneApi> HostedAdapter<A> {
-    pub(super) async fn problems(&self, wanted: &[Arc<Resource>]) -> Vec<PreflightProblem> {
-        let mut problems = Vec::new();
+    pub(super) async fn preflight_report(&self, wanted: &[Arc<Resource>]) -> PreflightReport {
+        let mut report = PreflightReport::default();
         let here = |it: &&Arc<Resource>| {
             it.provider == self.owner.provider && it.spec.kind() == Kind::RecordSet
         };
         for resource in wanted.iter().filter(here) {
-            problems.extend(self.problem(resource).await.err());
+            match self.problem(resource).await {
+                Ok(problem) => report.problems.extend(problem),
+                Err(error) => {
+                    report.is_retryable |= error.class == ErrorClass::Retryable;
+                    report.problems.push(with_fix(error));
+                }
+            }
         }
-        problems
+        report
     }
 
     /// Why a record set cannot be created.
-    async fn problem(&self, resource: &Resource) -> Result<(), PreflightProblem> {
+    async fn problem(&self, resource: &Resource) -> Result<Option<PreflightProblem>, ApiError> {
+        if let Some(problem) = name_problem(resource) {
+            return Ok(Some(problem));
+        }
         let (origin, name) = zone_and_any_name(resource)?;
-        mark_name(&name)?;
-        let Some(zone) = self.zone(&origin).await.map_err(with_fix)? else {
+        let Some(zone) = self.zone(&origin).await? else {
             if A::CREATES_ZONES && self.zones.new.contains(&origin) {
-                return Ok(());
+                return Ok(None);
             }
-            return Err(PreflightProblem {
+            return Ok(Some(PreflightProblem {
                 what: missing_zone::<A>(&origin).detail,
                 fix:
                     "create the zone there, or set `createZone` if this provider supports it, and \
                       delegate the domain to that zone"
                         .to_owned(),
-            });
+            }));
         };
         if self.zones.checked_by_provider.contains(&name) {
-            self.api.health_checks().await.map_err(with_fix)?;
+            self.api.health_checks().await?;
         }
-        let found = self.look(zone, &origin, &name).await.map_err(with_fix)?;
+        let found = self.look(zone, &origin, &name).await?;
         let foreign = found.ours.is_none() && (found.mark.is_some() || found.has_others());
-        if foreign {
-            Err(with_fix(taken(&name)))
-        } else {
-            Ok(())
-        }
+        Ok(foreign.then(|| with_fix(taken(&name))))
     }
 }
 

@@ -17,16 +17,17 @@ impl<V: VendorApi> CloudAdapter<V> {
     pub(super) async fn preflight_report(&self, wanted: &[Arc<Resource>]) -> PreflightReport {
         match self.find_problems(wanted).await {
             Ok(found) => found,
-            Err(error) => vec![self.account_problem(&error)].into(),
+            Err(error) => self.unreadable_account_report(&error),
         }
     }
 
-    /// The account itself is unreadable.
-    fn account_problem(&self, error: &ApiError) -> PreflightProblem {
+    fn unreadable_account_report(&self, error: &ApiError) -> PreflightReport {
+        let mut report = PreflightReport::default();
         let fix = match error.class {
             ErrorClass::Auth => V::DIALECT.token_fix,
             ErrorClass::Policy => PreflightProblem::POLICY_FIX,
             ErrorClass::Retryable | ErrorClass::Unknown | ErrorClass::Busy => {
+                report.is_retryable = true;
                 PreflightProblem::NO_ANSWER_FIX
             }
             ErrorClass::Exists
@@ -37,7 +38,9 @@ impl<V: VendorApi> CloudAdapter<V> {
             | ErrorClass::Refused => V::ENDPOINT_FIX,
         };
         let name = &self.instance.provider.name;
-        problem(format!("provider {name}: {}", error.detail), fix)
+        let what = format!("provider {name}: {}", error.detail);
+        report.problems.push(problem(what, fix));
+        report
     }
 
     async fn find_problems(&self, wanted: &[Arc<Resource>]) -> Result<PreflightReport, ApiError> {

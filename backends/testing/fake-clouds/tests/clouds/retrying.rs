@@ -3,9 +3,7 @@
 //!
 //! It waits in the time of the simulated cloud, whose clock it moves forward.
 
-use quorate_adapter_contract::{
-    BoxFuture, Owner, PreflightProblem, PreflightReport, ProviderAdapter,
-};
+use quorate_adapter_contract::{BoxFuture, Owner, PreflightReport, ProviderAdapter};
 use quorate_fake_clouds::FakeCloud;
 use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
@@ -65,7 +63,7 @@ impl<V: VendorApi> ProviderAdapter for RetryingAdapter<'_, V> {
         Box::pin(async move {
             for failures in 0..Self::TRIES {
                 let found = self.adapter.preflight(wanted).await;
-                if !found.problems.iter().any(PreflightProblem::may_pass) {
+                if !found.is_retryable {
                     return found;
                 }
                 self.back_off(failures);
