@@ -52,7 +52,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             .with("Q_SECRET", secret.to_owned())
             .with(
                 "Q_COPY",
-                format!("{} {:?}", record.state.round, record.state.phase),
+                format!("{} {}", record.state.round, phase_name(record.state.phase)),
             )
             .with("Q_SECONDS", WAIT_SECONDS.to_string());
         let output = self.run(source, addresses, send).await?;
@@ -93,6 +93,17 @@ impl<R: JobRunner> ClusterAccess<R> {
             end(&record.target.machine, action, Target),
         );
         matches!(ended, Ok(Ok(_)))
+    }
+}
+
+/// The source node stores this name, and starts a new copy if it differs. So it must not change between releases.
+fn phase_name(phase: MovePhase) -> &'static str {
+    match phase {
+        MovePhase::Copying => "Copying",
+        MovePhase::Stopping => "Stopping",
+        MovePhase::Syncing => "Syncing",
+        MovePhase::Binding => "Binding",
+        MovePhase::Starting => "Starting",
     }
 }
 
