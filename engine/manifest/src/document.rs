@@ -14,23 +14,20 @@ pub use schema::schema;
 pub use shortest::shortest;
 
 use crate::diagnostic::{Diagnostic, Finding, Path, Severity, in_order};
-use crate::units::{Bytes, Cidr, Cpu, Duration, Money, Percent, PortRange, Rate};
+use crate::units::{Bytes, Cidr, Cpu, Duration, Money, Percent, PortRange, Rate, UnitError};
 use crate::yaml::{self, YamlNode, YamlValue};
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use std::str::FromStr;
 
-/// How texts of a named schema are written: the name in `$defs`, and a check whose error says what
-/// is wrong and, after its last `: `, what to write instead.
-pub type Format = (&'static str, fn(&str) -> Result<(), String>);
+/// How texts of a named schema are written: the name in `$defs`, and a check of a text.
+pub type Format = (&'static str, fn(&str) -> Result<(), UnitError>);
 
 /// The most mistakes that are listed for one document.
 pub const MAX_DIAGNOSTICS: usize = 200;
 
-fn parses<T: FromStr<Err: ToString>>(text: &str) -> Result<(), String> {
-    text.parse::<T>()
-        .map(drop)
-        .map_err(|error| error.to_string())
+fn parses<T: FromStr<Err = UnitError>>(text: &str) -> Result<(), UnitError> {
+    text.parse::<T>().map(drop)
 }
 
 /// The formats of [`crate::units`].

@@ -22,17 +22,26 @@ use std::borrow::Cow;
 use std::fmt;
 use std::str::FromStr;
 
-/// Why a text is not the unit it should be. The message names what was expected, with an example.
+/// Why a text is not the unit it should be.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub struct UnitError(String);
+#[error("{message}: {fix}")]
+pub struct UnitError {
+    /// What is wrong with the text.
+    pub message: String,
+    /// What to write instead.
+    pub fix: String,
+}
 
 fn unit_error(text: &str, what: &str, example: &str) -> UnitError {
     let quoted = crate::yaml::quote(text);
     if let Some(fix) = comma_fix(text) {
-        return UnitError(format!("{quoted} has a comma, not a decimal point: {fix}"));
+        let message = format!("{quoted} has a comma, not a decimal point");
+        return UnitError { message, fix };
     }
-    UnitError(format!("{quoted} is not {what}: write it like {example}"))
+    UnitError {
+        message: format!("{quoted} is not {what}"),
+        fix: format!("write it like {example}"),
+    }
 }
 
 /// Splits `12.5ms` into its number and its suffix.

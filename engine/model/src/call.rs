@@ -297,6 +297,8 @@ pub struct ApiError {
     pub made_progress: bool,
     /// Where the error arose, for the adapter that made the request. It is not stored.
     pub origin: ErrorOrigin,
+    /// How many bytes at the end of `detail` are advice, for [`Self::without_advice`]. It is not stored.
+    pub advice_length: usize,
 }
 
 /// Where an [`ApiError`] arose.
@@ -353,6 +355,7 @@ impl From<StoredApiError> for ApiError {
             retry_after: stored.after,
             made_progress: stored.made_progress,
             origin: ErrorOrigin::Other,
+            advice_length: 0,
         }
     }
 }
@@ -366,7 +369,15 @@ impl ApiError {
             retry_after: None,
             made_progress: false,
             origin: ErrorOrigin::Other,
+            advice_length: 0,
         }
+    }
+
+    /// Returns the detail without its advice, for a caller that has better advice.
+    #[must_use]
+    pub fn without_advice(&self) -> &str {
+        let end = self.detail.len().saturating_sub(self.advice_length);
+        self.detail.get(..end).unwrap_or(&self.detail)
     }
 }
 

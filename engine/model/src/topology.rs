@@ -133,7 +133,7 @@ impl TopologyInputs {
 
 /// The mesh's CIDR has no address left for another node.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("the mesh {cidr} has no address left for {node}: {fix}")]
+#[error("{}: {fix}", self.cause())]
 pub struct MeshFull {
     /// The mesh's CIDR.
     pub cidr: String,
@@ -141,6 +141,17 @@ pub struct MeshFull {
     pub node: ResourceId,
     /// What the user can do.
     pub fix: String,
+}
+
+impl MeshFull {
+    /// Returns the message without the fix.
+    #[must_use]
+    pub fn cause(&self) -> String {
+        format!(
+            "the mesh {} has no address left for {}",
+            self.cidr, self.node
+        )
+    }
 }
 
 impl Topology {

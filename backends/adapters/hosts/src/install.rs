@@ -98,7 +98,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             return error;
         }
         // The usual advice for another host key is to forget the pinned one, which would be wrong here.
-        let cause = error.detail.split(". Either").next().unwrap_or_default();
+        let cause = error.without_advice();
         let message = format!("the first boot script has not finished, or has failed: {cause}");
         ApiError::new(ErrorClass::Retryable, message)
     }

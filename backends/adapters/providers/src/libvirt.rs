@@ -122,13 +122,16 @@ impl LibvirtAdapter {
     /// still wait keep the old one.
     async fn session(&self) -> Result<Arc<HypervisorSession>, ApiError> {
         let target = self.target()?;
+        let doing = format!("connecting to {}", target.uri);
+        self.session_with(target).await.map_err(error_while(&doing))
+    }
+
+    async fn session_with(&self, target: &LibvirtUri) -> Result<Arc<HypervisorSession>, RpcError> {
         let mut kept = self.session.lock().await;
         if let Some(session) = kept.as_ref().filter(|session| !session.must_reconnect()) {
             return Ok(Arc::clone(session));
         }
-        let opened = HypervisorSession::open(target, &self.ssh).await;
-        let doing = format!("connecting to {}", target.uri);
-        let session = Arc::new(opened.map_err(error_while(&doing))?);
+        let session = Arc::new(HypervisorSession::open(target, &self.ssh).await?);
         *kept = Some(Arc::clone(&session));
         Ok(session)
     }

@@ -116,7 +116,7 @@ async fn test_provider(
         Ok(here) => here,
         Err(full) => {
             return vec![PreflightProblem {
-                what: full.to_string().replace(&format!(": {}", full.fix), ""),
+                what: full.cause(),
                 fix: full.fix,
             }]
             .into();

@@ -55,8 +55,7 @@ fn validate_cluster(
     report.validate_name(&path.field("name"), &cluster.name, NAME_MAX);
     version(&cluster.version, &path.field("version"), report);
     if let Err(error) = cluster.network.parse::<Cidr>() {
-        let error = error.to_string();
-        let (message, fix) = error.rsplit_once(": ").unwrap_or((&error, "write a CIDR"));
+        let (message, fix) = (error.message.as_str(), error.fix.as_str());
         report.error("claudie-network", &path.field("network"), message, fix);
     }
     let pools = path.field("pools");

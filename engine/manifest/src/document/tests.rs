@@ -283,7 +283,10 @@ fn read_reports_all_mistakes_in_text_order() {
 #[test]
 fn read_checks_formats_of_the_caller() {
     let upper: Format = ("Ship", |text| match text {
-        "TITANIC" => Err("`TITANIC` has sunk: write another".to_owned()),
+        "TITANIC" => Err(UnitError {
+            message: "`TITANIC` has sunk".to_owned(),
+            fix: "write another".to_owned(),
+        }),
         _ => Ok(()),
     });
     let found = read::<Fleet>(b"name: x\nships: [TITANIC]", &[upper]).unwrap_err();

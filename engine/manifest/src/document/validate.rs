@@ -118,10 +118,7 @@ impl<'s> SchemaValidator<'s> {
             && json_type(node) != "null"
         {
             if let Err(error) = check(text) {
-                let (message, fix) = error
-                    .rsplit_once(": ")
-                    .unwrap_or((&error, "change the value"));
-                return self.error("value", place, message.to_owned(), fix.to_owned());
+                return self.error("value", place, error.message, error.fix);
             }
             if AMOUNTS.contains(&name)
                 && let Some(fix) = thousands_fix(text)

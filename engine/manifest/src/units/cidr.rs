@@ -21,14 +21,18 @@ impl FromStr for Cidr {
                 return Ok(Self(net));
             }
             let first = net.trunc();
-            return Err(UnitError(format!(
-                "`{text}` has host bits set: write `{first}`"
-            )));
+            return Err(UnitError {
+                message: format!("`{text}` has host bits set"),
+                fix: format!("write `{first}`"),
+            });
         }
         if text.parse::<Ipv4Addr>().is_ok() {
-            return Err(UnitError(format!(
-                "`{text}` has no prefix length: write `{text}/32` for this address alone, or a block like `10.88.0.0/24`"
-            )));
+            return Err(UnitError {
+                message: format!("`{text}` has no prefix length"),
+                fix: format!(
+                    "write `{text}/32` for this address alone, or a block like `10.88.0.0/24`"
+                ),
+            });
         }
         Err(unit_error(
             text,

@@ -35,9 +35,10 @@ impl FromStr for PortRange {
             return Err(unit_error(text, what, "`8080` or `30000-32767`"));
         };
         if first > last {
-            return Err(UnitError(format!(
-                "`{first}-{last}` ends before it begins: write `{last}-{first}`"
-            )));
+            return Err(UnitError {
+                message: format!("`{first}-{last}` ends before it begins"),
+                fix: format!("write `{last}-{first}`"),
+            });
         }
         Ok(Self { first, last })
     }

@@ -51,7 +51,10 @@ pub(super) fn connect_error(
     keys: &AcceptedKeys,
 ) -> ApiError {
     let (class, message) = match failure {
-        ConnectError::Ssh(log) => classify_ssh_log(machine, log, keys),
+        ConnectError::Ssh(log) if is_wrong_host_key(failure) => {
+            return host_key_changed(machine, destination, log, keys);
+        }
+        ConnectError::Ssh(log) => classify_ssh_log(log),
         ConnectError::Timeout(limit) => {
             let message = format!("the login timed out after {} s", limit.as_secs());
             (ErrorClass::Retryable, message)
@@ -74,11 +77,8 @@ fn one_line(text: &str) -> String {
     lines.join(" ")
 }
 
-fn classify_ssh_log(machine: &ResourceId, log: &str, keys: &AcceptedKeys) -> (ErrorClass, String) {
+fn classify_ssh_log(log: &str) -> (ErrorClass, String) {
     let any = |words: &[&str]| words.iter().any(|word| log.contains(word));
-    if any(&HOST_KEY_CHANGED) {
-        return (ErrorClass::Auth, host_key_changed(machine, log, keys));
-    }
     let words = without_keys(log);
     if any(&LOGIN_REFUSED) {
         let message = format!(
@@ -101,7 +101,12 @@ fn classify_ssh_log(machine: &ResourceId, log: &str, keys: &AcceptedKeys) -> (Er
     (ErrorClass::Retryable, format!("no connection: {words}"))
 }
 
-fn host_key_changed(machine: &ResourceId, log: &str, keys: &AcceptedKeys) -> String {
+fn host_key_changed(
+    machine: &ResourceId,
+    destination: &SshDestination,
+    log: &str,
+    keys: &AcceptedKeys,
+) -> ApiError {
     let shown = log.find("SHA256:").map(|at| {
         let end = |c: char| !(c.is_ascii_alphanumeric() || matches!(c, ':' | '+' | '/'));
         log[at..].split(end).next().unwrap_or_default()
@@ -124,11 +129,17 @@ fn host_key_changed(machine: &ResourceId, log: &str, keys: &AcceptedKeys) -> Str
             "correct your SSH configuration".to_owned(),
         ),
     };
-    format!(
-        "its SSH host key has changed from {old} to {new}. Either the machine was reinstalled, \
-         or another machine responds at its address. If you have reinstalled it, {fix} and apply \
-         again"
-    )
+    let advice = format!(
+        ". Either the machine was reinstalled, or another machine responds at its address. If you \
+         have reinstalled it, {fix} and apply again"
+    );
+    let detail = format!(
+        "{machine} ({destination}): its SSH host key has changed from {old} to {new}{advice}"
+    );
+    ApiError {
+        advice_length: advice.len(),
+        ..ApiError::new(ErrorClass::Auth, detail)
+    }
 }
 
 /// The exit code of a script that has downloaded a part of its files.

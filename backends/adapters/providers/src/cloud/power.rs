@@ -33,7 +33,8 @@ impl<V: VendorApi> CloudAdapter<V> {
         match self.send_change(&request.change).await {
             Ok(()) => Ok(Reply::Done),
             Err(error) if error.class == ErrorClass::Auth => {
-                let (permission, refusal) = (request.permission, without_token_fix::<V>(&error));
+                // The advice to get credentials would be wrong: these have just read the machine.
+                let (permission, refusal) = (request.permission, error.without_advice());
                 let why = format!(
                     "was not changed: to {verb} it, the credentials need `{permission}`; add \
                      that permission, and run again ({refusal})"
@@ -43,11 +44,4 @@ impl<V: VendorApi> CloudAdapter<V> {
             Err(error) => Err(error),
         }
     }
-}
-
-/// A refusal without the advice to get credentials: these have just read the machine.
-fn without_token_fix<V: VendorApi>(error: &ApiError) -> &str {
-    let advice = format!("; {}", V::DIALECT.token_fix);
-    let parts = error.detail.split_once(&advice);
-    parts.map_or(&error.detail, |(refusal, _)| refusal)
 }

@@ -6,7 +6,6 @@
 
 use super::message::LibvirtError;
 use super::rpc::RpcError;
-use super::transport::LibvirtConnectError;
 use quorate_model::call::{ApiError, ErrorClass};
 
 /// The members of `virErrorNumber` that are used one by one.
@@ -67,23 +66,12 @@ pub(super) fn class(error: &LibvirtError) -> ErrorClass {
 pub(super) fn api_error(doing: &str, error: &RpcError) -> ApiError {
     let class = match error {
         RpcError::Remote(error) => class(error),
-        RpcError::Unsent(_) => ErrorClass::Retryable,
-        RpcError::Denied(_) => ErrorClass::Auth,
+        RpcError::Connect(error) if error.denied => ErrorClass::Auth,
+        RpcError::Connect(_) | RpcError::Unsent(_) => ErrorClass::Retryable,
         // The call was sent; whether it was carried out is unknown.
         RpcError::Lost(_) | RpcError::Malformed(_) => ErrorClass::Unknown,
     };
     ApiError::new(class, format!("{doing}: {error}"))
-}
-
-impl From<LibvirtConnectError> for RpcError {
-    fn from(none: LibvirtConnectError) -> Self {
-        let message = format!("{}; {}", none.what, none.fix);
-        if none.denied {
-            Self::Denied(message)
-        } else {
-            Self::Unsent(message)
-        }
-    }
 }
 
 /// An error of the file system that has the containers' roots.

@@ -2,11 +2,12 @@
 
 use super::address::{FULL_FIX, capacity};
 use super::domain::{MachineSize, TYPE_FORM};
+use super::error_class::api_error;
 use super::metadata::LibvirtMetadata;
 use super::network::cidr;
 use super::provision::REMOTE_LXC;
-use super::session::{HypervisorSession, SASL_FIX};
-use super::transport::INSTALL_SSH_FIX;
+use super::rpc::RpcError;
+use super::session::HypervisorSession;
 use super::uri::{HypervisorDriver, LibvirtHost, LibvirtUri};
 use super::xml::XmlElement;
 use super::{LibvirtAdapter, rootfs, volumes};
@@ -76,7 +77,7 @@ impl LibvirtAdapter {
             return problems;
         };
         problems.extend(self.missing_key_problem(wanted));
-        let session = match self.session().await {
+        let session = match self.session_with(target).await {
             Ok(session) => session,
             Err(error) => {
                 problems.push(self.connection_problem(target, &error));
@@ -100,28 +101,26 @@ impl LibvirtAdapter {
         problems
     }
 
-    fn connection_problem(&self, target: &LibvirtUri, error: &ApiError) -> PreflightProblem {
+    fn connection_problem(&self, target: &LibvirtUri, error: &RpcError) -> PreflightProblem {
         let name = &self.instance.provider.name;
-        // The error of a local socket contains the fix after its semicolon.
-        let (what, fix) = error
-            .detail
-            .rsplit_once("; ")
-            .unwrap_or((&error.detail, ""));
+        let doing = format!("provider {name}: connecting to {}", target.uri);
+        if let RpcError::Connect(error) = error {
+            return problem(format!("{doing}: {}", error.what), error.fix.as_str());
+        }
+        let error = api_error(&doing, error);
         let fix = match (&target.place, error.class) {
-            _ if [INSTALL_SSH_FIX, SASL_FIX].contains(&fix) => fix.to_owned(),
             (LibvirtHost::Ssh { host, port }, _) => format!(
                 "`ssh {}{host} virsh -c {} list` must work without a prompt",
                 port.map_or_else(String::new, |port| format!("-p {port} ")),
                 target.uri
             ),
-            (LibvirtHost::Local, _) if !fix.is_empty() => fix.to_owned(),
             (LibvirtHost::Local, ErrorClass::Auth) => {
                 "grant this user access: `sudo usermod -aG libvirt $USER`, then log in again"
                     .to_owned()
             }
             (LibvirtHost::Local, _) => format!("make `virsh -c {} list` work", target.uri),
         };
-        problem(format!("provider {name}: {what}"), fix)
+        problem(error.detail, fix)
     }
 
     fn missing_key_problem(&self, wanted: &[Arc<Resource>]) -> Option<PreflightProblem> {

@@ -8,7 +8,7 @@ use super::message::{
     HEADER_BYTES, KEEPALIVE, LibvirtError, MessageStatus, MessageType, PING, PONG, REMOTE,
     RpcMessage,
 };
-use super::transport::LibvirtTransport;
+use super::transport::{LibvirtConnectError, LibvirtTransport};
 use super::xdr::XdrError;
 use std::collections::BTreeMap;
 use std::io;
@@ -36,9 +36,9 @@ pub(super) enum RpcError {
     /// There is no connection: the call was not sent.
     #[error("{0}")]
     Unsent(String),
-    /// libvirt refuses this user.
-    #[error("{0}")]
-    Denied(String),
+    /// No session could be opened, for a known reason: the call was not sent.
+    #[error(transparent)]
+    Connect(#[from] LibvirtConnectError),
     /// The connection ended after the call and before its reply.
     #[error("the connection to libvirt ended before the response: {0}")]
     Lost(String),

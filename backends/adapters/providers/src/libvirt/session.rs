@@ -94,7 +94,7 @@ pub(super) struct HypervisorSession {
 }
 
 /// Connections through ssh also end at the daemon's local socket.
-pub(super) const SASL_FIX: &str =
+const SASL_FIX: &str =
     "set `auth_unix_rw = \"polkit\"` in the daemon's configuration file, and restart it";
 
 impl HypervisorSession {
@@ -125,7 +125,11 @@ impl HypervisorSession {
         if !types.contains(&2) {
             let message =
                 "libvirt asks for a user and a password (SASL), which Quorate does not support";
-            return Err(RpcError::Denied(format!("{message}; {SASL_FIX}")));
+            return Err(RpcError::Connect(transport::LibvirtConnectError {
+                what: message.to_owned(),
+                fix: SASL_FIX.to_owned(),
+                denied: true,
+            }));
         }
         self.read(Procedure::AuthPolkit, XdrEncoder::new()).await?;
         Ok(())

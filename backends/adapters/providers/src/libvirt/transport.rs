@@ -24,11 +24,9 @@ pub(super) struct TransportProcess(
     #[expect(dead_code, reason = "dropping it ends the process")] Option<Child>,
 );
 
-pub(super) const INSTALL_SSH_FIX: &str = "install OpenSSH's client";
-
 /// libvirt cannot be reached.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{what}")]
+#[error("{what}; {fix}")]
 pub(super) struct LibvirtConnectError {
     /// What was tried, and the errors.
     pub(super) what: String,
@@ -87,8 +85,6 @@ async fn local(target: &LibvirtUri) -> Result<LibvirtTransport, LibvirtConnectEr
             }
         }
     }
-    // One sentence without a semicolon, because preflight splits the error's text at the last
-    // semicolon.
     let fix = match (denied, target.driver) {
         _ if cfg!(not(target_os = "linux")) => {
             "use libvirt on a Linux host: set `endpoint` to `qemu+ssh://USER@HOST/system`"
@@ -167,7 +163,7 @@ fn remote(
         .kill_on_drop(true);
     let mut child = command.spawn().map_err(|error| LibvirtConnectError {
         what: format!("`{ssh}` to {host} cannot be run: {error}"),
-        fix: INSTALL_SSH_FIX.to_owned(),
+        fix: "install OpenSSH's client".to_owned(),
         denied: false,
     })?;
     let input = child.stdout.take().expect("the command has a pipe");

@@ -4,8 +4,8 @@ use quorate_adapter_contract::Owner;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::random::hash_name;
 use quorate_vendor_http::http::{
-    ApiClient, ApiDialect, ApiRefusal, ApiRequestLimit, ApiResponse, FieldError, HttpRequest,
-    RateLimitReset, RefusalMeaning, ResponseFormat, typed, typed_field,
+    ApiBody, ApiClient, ApiDialect, ApiRefusal, ApiRequestLimit, ApiResponse, FieldError,
+    HttpRequest, RateLimitReset, RefusalMeaning, ResponseFormat, typed, typed_field,
 };
 use reqwest::Method;
 use serde::de::{DeserializeOwned, Error as _};
@@ -78,7 +78,13 @@ pub(super) async fn list<T: DeserializeOwned>(
 
 /// Creates an object and returns its ID. The response is the ID alone, or the object.
 pub(super) async fn create(api: &ApiClient, path: &str, body: &Value) -> Result<String, ApiError> {
-    let response = api.change(Method::POST, path, Some(body)).await?;
+    let request = HttpRequest {
+        body: ApiBody::Json(body),
+        // Only for a new instance, this code means that the type is sold out.
+        capacity_code: (path == INSTANCES).then_some("service_unavailable"),
+        ..HttpRequest::change(Method::POST, path)
+    };
+    let response = api.send(request).await?.body;
     let id = typed::<String>(&response).or_else(|_| typed_field(&response, "id"));
     id.map_err(FieldError::after_change)
 }

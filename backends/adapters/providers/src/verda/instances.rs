@@ -141,13 +141,8 @@ async fn order(
     mut body: Value,
 ) -> Result<(String, String), ApiError> {
     let script = boot::upload(cloud, hostname, &mut body).await?;
-    match api::create(cloud.api(), INSTANCES, &body).await {
-        // Only for this request, the code means that the type is sold out.
-        Err(error) if error.detail.ends_with("(service_unavailable)") => {
-            Err(ApiError::new(ErrorClass::Capacity, error.detail))
-        }
-        outcome => Ok((outcome?, script)),
-    }
+    let id = api::create(cloud.api(), INSTANCES, &body).await?;
+    Ok((id, script))
 }
 
 pub(super) fn power(machine: &CloudObject) -> Result<PowerOptions, FieldError> {

@@ -25,6 +25,8 @@ pub struct HttpRequest<'a> {
     pub action: Option<&'a str>,
     /// Its answer has a secret in a field of any name, so the log leaves it out.
     pub is_secret: bool,
+    /// An error code of the vendor that means a lack of capacity only for this request.
+    pub capacity_code: Option<&'a str>,
 }
 
 /// The body of a request.
@@ -62,6 +64,7 @@ impl<'a> HttpRequest<'a> {
             changes: true,
             action: None,
             is_secret: false,
+            capacity_code: None,
         }
     }
 

@@ -79,7 +79,7 @@ impl ApiClient {
             }
             self.body(&what, mutates, response).await
         } else {
-            let error = self.refusal_error(&what, mutates, &sent, turn, response);
+            let error = self.refusal_error(&request, &sent, turn, response);
             Err(error.await)
         };
         match &result {
@@ -150,26 +150,31 @@ impl ApiClient {
     /// `sent` are the headers of the refused request.
     async fn refusal_error(
         &self,
-        what: &str,
-        mutates: bool,
+        request: &HttpRequest<'_>,
         sent: &HeaderMap,
         turn: Option<RequestTurn<'_>>,
         response: Response,
     ) -> ApiError {
-        let status = response.status().as_u16();
+        let (what, status) = (request.name(), response.status().as_u16());
         let retry_after = rate_limit::retry_after(response.headers().get(RETRY_AFTER));
         // A refusal without a readable body is still a refusal.
         let body = read(response).await.unwrap_or_default();
         let parsed = self.dialect.answers.read(&body);
         let parsed = parsed.unwrap_or_else(|_| String::from_utf8_lossy(&body).into());
         let refusal = (self.dialect.refusal)(&parsed);
-        let meaning = refusal.as_ref().and_then(self.dialect.meaning);
+        let meaning = refusal.as_ref().and_then(|refusal| {
+            if request.capacity_code == Some(refusal.code.as_str()) {
+                return Some(RefusalMeaning::Class(ErrorClass::Capacity));
+            }
+            (self.dialect.meaning)(refusal)
+        });
         let meaning = meaning.unwrap_or_else(|| RefusalMeaning::of_status(status));
         let mut detail = format!("{} returned {status} for {what}", self.dialect.vendor);
         if let Some(refusal) = &refusal {
             detail.push_str(&format!(": {refusal}"));
         }
-        let mut class = meaning.class(mutates);
+        let cause_length = self.redact(&detail).len();
+        let mut class = meaning.class(request.changes);
         if status == 401 && self.authorization.refused(sent) {
             class = ErrorClass::Retryable;
         }
@@ -181,6 +186,7 @@ impl ApiClient {
         }
         let mut error = ApiError::new(class, self.redact(&detail));
         error.origin = ErrorOrigin::HttpStatus(status);
+        error.advice_length = error.detail.len().saturating_sub(cause_length);
         if class == ErrorClass::Retryable {
             let throttled = meaning == RefusalMeaning::Throttled;
             let earned = || match (self.rate_limit(), &turn) {
