@@ -146,12 +146,6 @@ impl SimKube {
         }
     }
 
-    /// Its settings.
-    #[must_use]
-    pub fn settings(&self) -> &KubeSettings {
-        &self.settings
-    }
-
     /// Handles a timer.
     pub fn handle<G: KubeEnv>(&mut self, g: &mut G, event: KubeEvent) {
         match event {

@@ -213,12 +213,6 @@ impl FakeCloud {
         self.shared.world().faults.hits(id)
     }
 
-    /// The virtual time since the start.
-    #[must_use]
-    pub fn now(&self) -> Time {
-        self.shared.clock.now()
-    }
-
     /// Jumps ahead: pending actions that end by then are complete.
     pub fn skip(&self, span: Span) {
         self.shared.clock.skip(span);

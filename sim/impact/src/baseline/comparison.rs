@@ -110,12 +110,6 @@ impl Comparison {
         }
     }
 
-    /// The headline as one line of Markdown.
-    #[must_use]
-    pub fn comment(&self) -> String {
-        markdown_comment(&self.headline(), &[])
-    }
-
     /// A sentence for each kind of difference.
     #[must_use]
     pub fn lines(&self) -> Vec<String> {

@@ -182,12 +182,6 @@ impl SimEtcd {
         self.safety.violations()
     }
 
-    /// The last position known to be committed.
-    #[must_use]
-    pub fn committed(&self) -> LogIndex {
-        self.safety.committed()
-    }
-
     /// The number of writes that clients know to be complete.
     #[must_use]
     pub fn acknowledged_writes(&self) -> u64 {

@@ -47,12 +47,6 @@ impl SafetyObserver {
         self.base + self.chosen.len() as LogIndex
     }
 
-    /// The last position whose client got an answer.
-    #[must_use]
-    pub fn acknowledged(&self) -> LogIndex {
-        self.acknowledged
-    }
-
     /// A client got an answer that its write at `index` is complete.
     pub fn acknowledge(&mut self, index: LogIndex) {
         self.acknowledged = self.acknowledged.max(index);

@@ -24,29 +24,6 @@ pub enum ClientOs {
 }
 
 impl ClientOs {
-    /// All of them, in the order of their discriminants.
-    pub const ALL: [Self; 6] = [
-        Self::Linux,
-        Self::LinuxOld,
-        Self::Windows,
-        Self::Macos,
-        Self::Ios,
-        Self::Android,
-    ];
-
-    /// A short name for reports.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Linux => "linux",
-            Self::LinuxOld => "linux-before-6.5",
-            Self::Windows => "windows",
-            Self::Macos => "macos",
-            Self::Ios => "ios",
-            Self::Android => "android",
-        }
-    }
-
     /// Milliseconds between one SYN and the next.
     const fn gaps_ms(self) -> &'static [u64] {
         const S: u64 = 1_000;

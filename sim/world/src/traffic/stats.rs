@@ -99,13 +99,7 @@ pub struct ClientOutage {
     pub failed: u64,
 }
 
-impl ClientOutage {
-    /// From the beginning of the first failed request to the end of the last one.
-    #[must_use]
-    pub fn length(&self) -> Span {
-        self.end.since(self.start)
-    }
-}
+impl ClientOutage {}
 
 /// A marked time, and the first request after it that succeeded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

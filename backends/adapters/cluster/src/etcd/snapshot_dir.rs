@@ -36,12 +36,6 @@ impl SnapshotDir {
         }
     }
 
-    /// The folder.
-    #[must_use]
-    pub fn folder(&self) -> &Path {
-        &self.folder
-    }
-
     /// The files of a cluster, oldest first.
     ///
     /// # Errors

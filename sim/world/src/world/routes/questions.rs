@@ -78,12 +78,6 @@ impl SimWorld {
         self.kube.all_ready()
     }
 
-    /// The volumes with their true state.
-    #[must_use]
-    pub fn storage(&self) -> &SimStorage {
-        &self.storage
-    }
-
     /// The volumes with their copies, as the cluster shows them.
     #[must_use]
     pub fn data_view(&self) -> DataView {
